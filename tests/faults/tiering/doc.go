@@ -10,5 +10,6 @@
 //     three clients then read every record that was committed when the last restore point began.
 //  4. After the new cluster has claimed the archive, it takes more writes than its disks can hold, and keeps the history.
 //
-// A second test measures how soon a new cluster serves the history of 100 partitions.
+// A second test measures how soon a new cluster serves the history of 100 partitions. A third has many consumers
+// replay 200 partitions from one broker, and checks their connections and the broker's memory.
 package tiering

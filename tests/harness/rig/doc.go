@@ -47,6 +47,7 @@
 //	peer.go      Apache Kafka as a target, for control
 //	client.go    client options that never give up; topics
 //	metric.go    a counter of a broker
+//	heap.go      the memory statistics of a broker
 //	secured.go   TLS and logins for brokers and clients (HOLDFAST_RIG_SECURED=1)
 //	ledger.go    a history.Checker that many goroutines may feed
 //	load.go      writers and tail readers

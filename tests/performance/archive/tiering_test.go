@@ -7,9 +7,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -114,13 +111,14 @@ func BenchmarkTieringWrites(b *testing.B) {
 
 // A producer writes 15 MB/s to three brokers, and a consumer follows it. With "on", another consumer replays evicted
 // records at 30 MB/s. The full history is larger than the brokers' caches. The target for both ratios is at most 1.2.
-// first-p99-ms is the producer's p99 while the replay starts.
+// first-p99-ms is the producer's p99 while the replay starts. allocated/byte is for a replay alone; its target is 1.2.
 func BenchmarkTieringReplay(b *testing.B) {
 	h := startOnSlowStore(b, 3)
 	p, lasts := newProducer(b, h), sizetest.Pick(time.Second, 10*time.Second)
 	p.createWith("history", partitions, tiered)
 	p.flood("history", partitions, sizetest.Pick(30_000, 600_000))
 	p.awaitEviction("history")
+	b.ReportMetric(allocatedByReplay(b, h, p), "allocated/byte")
 	p.create("warm-up", partitions, false)
 	p.pace("warm-up", lasts/4)
 	alternate(b, func(number int, on bool) map[string]float64 {
@@ -145,6 +143,26 @@ func BenchmarkTieringReplay(b *testing.B) {
 		return map[string]float64{"producer-p99-ms": produced, "reader-p99-ms": followed, "replay-MB/s": replayed,
 			"first-p99-ms": first}
 	}, "producer-p99-ms", "reader-p99-ms")
+}
+
+// allocatedByReplay reads the whole history, and returns the bytes that the brokers allocate for each byte of it.
+func allocatedByReplay(b *testing.B, h sites.Holdfast, p producer) float64 {
+	allocated := func() (sum int64) {
+		for _, place := range h.Places {
+			sum += place.MemoryStat(b, "TotalAlloc")
+		}
+		return sum
+	}
+	_, all := p.evicted("history")
+	before, left := allocated(), all
+	ctx, stop := context.WithCancel(b.Context())
+	defer stop()
+	consume(ctx, b, newConsumer(b, h, "history"), func(*kgo.Record) {
+		if left--; left == 0 {
+			stop()
+		}
+	})
+	return float64(allocated()-before) / float64(all*recordBytes)
 }
 
 func newConsumer(b *testing.B, h sites.Holdfast, topic string) *kgo.Client {
@@ -220,13 +238,7 @@ func BenchmarkTieringHeap(b *testing.B) {
 func liveHeap(b *testing.B, place rig.Place) float64 {
 	heaps := make([]float64, 5)
 	for i := range heaps {
-		resp, err := (&http.Client{Timeout: time.Minute}).Get("http://" + place.Admin + "/debug/pprof/heap?gc=1&debug=1")
-		must(b, err)
-		profile, err := io.ReadAll(resp.Body)
-		must(b, errors.Join(err, resp.Body.Close()))
-		_, rest, _ := strings.Cut(string(profile), "# HeapAlloc = ")
-		_, err = fmt.Sscan(rest, &heaps[i])
-		must(b, err)
+		heaps[i] = float64(place.MemoryStat(b, "HeapAlloc"))
 	}
 	return percentile(heaps, 0) / 1e6
 }
