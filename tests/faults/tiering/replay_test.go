@@ -178,9 +178,10 @@ func (r replay) firstFetch(t *testing.T) {
 	t.Error("no fetch had evicted records")
 }
 
-// checkMemory measures the broker's live heap once a second during `work`.
+// checkMemory measures the broker's live heap once a second during `work`. It judges the upper quartile, because
+// a sample in a burst of downloads includes garbage.
 func (r replay) checkMemory(t *testing.T, work func()) {
-	before, grown, done := r.Places[0].MemoryStat(t, "HeapAlloc"), int64(0), make(chan struct{})
+	before, samples, done := r.Places[0].MemoryStat(t, "HeapAlloc"), []int64{}, make(chan struct{})
 	go func() {
 		defer close(done)
 		work()
@@ -191,8 +192,10 @@ func (r replay) checkMemory(t *testing.T, work func()) {
 			isDone = true
 		case <-time.After(time.Second):
 		}
-		grown = max(grown, min(r.Places[0].MemoryStat(t, "HeapAlloc"), r.Places[0].MemoryStat(t, "HeapAlloc"))-before)
+		samples = append(samples, r.Places[0].MemoryStat(t, "HeapAlloc"))
 	}
+	slices.Sort(samples)
+	grown := samples[(len(samples)-1)*3/4] - before
 	t.Logf("the live heap grew by %d MiB", grown>>20)
 	if grown > replayCacheBytes+replayAllowance {
 		t.Error("the heap exceeds the limit of the sizing guide")
