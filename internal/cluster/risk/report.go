@@ -78,6 +78,8 @@ const (
 	BackupSharesDisk Cause = "backup-shares-disk"
 
 	BackupLifecycleRule Cause = "backup-lifecycle-rule"
+	BackupRetrievalFees Cause = "backup-retrieval-fees"
+	BackupTokenExpires  Cause = "backup-token-expires"
 	TierUnversioned     Cause = "tier-unversioned"
 	TierRulesUnchecked  Cause = "tier-rules-unchecked"
 	TierEvictionStuck   Cause = "tier-eviction-stuck"

@@ -344,7 +344,7 @@ func (s *Service) checkLocal(ctx context.Context, id, sentinel string) archiveca
 		checked.Warnings, err = a.Check(ctx, s.o.Env, archivestore.CommandProbesMax)
 	}
 	if checked.Error = objects.ErrorOf(err); err == nil {
-		checked.Warnings = append(checked.Warnings, a.Store.(objects.Warner).Warnings(ctx)...)
+		checked.Warnings = append(checked.Warnings, a.Store.(objects.Warner).Warnings(ctx, id)...)
 		s.lifecycle.readSoon()
 	}
 	return checked
@@ -354,5 +354,5 @@ func (s *Service) checkLocal(ctx context.Context, id, sentinel string) archiveca
 func (s *Service) sharesDisk(ctx context.Context) bool {
 	settings, _ := s.o.Stores.Config.Archive.Store("")
 	r, err := s.o.Stores.Reader("")
-	return err == nil && settings.Directory != "" && slices.Contains(r.Store.(objects.Warner).Warnings(ctx), objects.SharesDisk)
+	return err == nil && settings.Directory != "" && slices.Contains(r.Store.(objects.Warner).Warnings(ctx, ""), objects.SharesDisk)
 }

@@ -13,7 +13,7 @@ import (
 const (
 	rulesEvery        = 24 * time.Hour
 	refusedRulesEvery = time.Hour   // the store has refused to show its rules
-	urgentRulesEvery  = time.Minute // a rule is a hazard, or the store has not answered
+	urgentRulesEvery  = time.Minute // a rule is a hazard, the credentials expire soon, or the store has not answered
 )
 
 // rulesNotReadYet is the hazard of a bucket that has not answered since the broker started. Without this hazard,
@@ -25,25 +25,26 @@ const rulesNotReadYet = "this broker has not read the bucket's lifecycle rules y
 // for the first time, the result says that the rules have not been read. The method does not contact the store.
 func (s *Service) LifecycleHazard() string {
 	settings, _ := s.o.Stores.Config.Archive.Store("")
-	if settings.Bucket == "" || s.o.Quorum.Image().Archive() == nil {
+	of := s.o.Quorum.Image().Archive()
+	if settings.Bucket == "" || of == nil {
 		return ""
 	}
-	return s.lifecycle.hazard()
+	return s.lifecycle.hazard(of.ID)
 }
 
 // pollLifecycle reads the store's lifecycle rules if a reading is due. It waits while the store fails, so that wrong
 // keys are not taken for a missing permission.
 func (s *Service) pollLifecycle(ctx context.Context) {
 	of := s.o.Quorum.Image().Archive()
-	if of == nil || !s.lifecycle.isDue(s.now()) {
+	if of == nil || !s.lifecycle.isDue(of.ID, s.now()) {
 		return
 	}
 	a, isUsable := s.monitor.archive(of.ID)
 	if !isUsable {
 		return
 	}
-	rules, err := a.Store.(objects.RuleReader).Rules(ctx)
-	if isNew := s.lifecycle.record(s.now(), rules, err); isNew {
+	rules, err := a.Store.(objects.RuleReader).Rules(ctx, of.ID)
+	if isNew := s.lifecycle.record(of.ID, s.now(), rules, err); isNew {
 		s.o.Log.Error("a lifecycle rule of the store endangers the archive; remove the rule", "rule", rules.Hazard)
 	}
 }
@@ -52,15 +53,16 @@ func (s *Service) pollLifecycle(ctx context.Context) {
 // concurrent use.
 type lifecycleWatch struct {
 	mu          sync.Mutex
+	archive     string // the id of the archive for which the rules were read
 	rules       objects.Rules
 	hasAnswered bool // the store has shown its rules, or has refused to show them
 	next        time.Time
 }
 
-func (w *lifecycleWatch) isDue(now time.Time) bool {
+func (w *lifecycleWatch) isDue(archive string, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return !now.Before(w.next)
+	return archive != w.archive || !now.Before(w.next)
 }
 
 // readSoon makes the next reading due at once.
@@ -72,9 +74,12 @@ func (w *lifecycleWatch) readSoon() {
 
 // record stores the result of a reading, and reports whether the reading has found a new hazard. A failed reading
 // never clears a known hazard.
-func (w *lifecycleWatch) record(now time.Time, rules objects.Rules, err error) (isNew bool) {
+func (w *lifecycleWatch) record(archive string, now time.Time, rules objects.Rules, err error) (isNew bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if archive != w.archive {
+		w.archive, w.rules, w.hasAnswered = archive, objects.Rules{}, false
+	}
 	pause := urgentRulesEvery
 	switch cause := objects.CauseOf(err); {
 	case err == nil:
@@ -82,21 +87,22 @@ func (w *lifecycleWatch) record(now time.Time, rules objects.Rules, err error) (
 		w.rules, w.hasAnswered, pause = rules, true, rulesEvery
 	case cause == objects.Denied || cause == objects.Failed:
 		w.hasAnswered, pause = true, refusedRulesEvery
+		w.rules.Unversioned = rules.Unversioned
 	}
 	if err != nil {
 		w.rules.Unchecked = "the store's lifecycle rules were not checked: " + err.Error()
 	}
-	if w.rules.Hazard != "" {
+	if w.rules.Hazard != "" || w.rules.Expiry != "" {
 		pause = urgentRulesEvery
 	}
 	w.next = now.Add(pause)
 	return isNew
 }
 
-func (w *lifecycleWatch) hazard() string {
+func (w *lifecycleWatch) hazard(archive string) string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.hasAnswered {
+	if !w.hasAnswered || archive != w.archive {
 		return rulesNotReadYet
 	}
 	return w.rules.Hazard

@@ -12,8 +12,8 @@ import (
 func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 	var w lifecycleWatch
 	now := time.Unix(1e9, 0)
-	if !w.isDue(now) || w.hazard() != rulesNotReadYet {
-		t.Fatalf("a broker that has just started has the hazard %q", w.hazard())
+	if !w.isDue("a", now) || w.hazard("a") != rulesNotReadYet {
+		t.Fatalf("a broker that has just started has the hazard %q", w.hazard("a"))
 	}
 	down, denied := objects.Errorf(objects.Unreachable, "down"), objects.Errorf(objects.Denied, "denied")
 	for i, step := range []struct {
@@ -32,18 +32,24 @@ func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 		{err: down, hazard: "rule 1", pause: time.Minute},
 		{pause: 24 * time.Hour},
 	} {
-		isNew := w.record(now, objects.Rules{Hazard: step.found}, step.err)
+		isNew := w.record("a", now, objects.Rules{Hazard: step.found}, step.err)
 		var status archivecall.BrokerStatus
 		w.fillStatus(&status)
-		if isNew != step.isNew || w.hazard() != step.hazard || strings.Contains(status.Rules.Unchecked, "not checked") !=
+		if isNew != step.isNew || w.hazard("a") != step.hazard || strings.Contains(status.Rules.Unchecked, "not checked") !=
 			(step.err != nil) {
-			t.Errorf("step %d: got the hazard %q (new: %t) and the status %+v", i, w.hazard(), isNew, status.Rules)
+			t.Errorf("step %d: got the hazard %q (new: %t) and the status %+v", i, w.hazard("a"), isNew, status.Rules)
 		}
-		if now = now.Add(step.pause); w.isDue(now.Add(-time.Second)) || !w.isDue(now) {
+		if now = now.Add(step.pause); w.isDue("a", now.Add(-time.Second)) || !w.isDue("a", now) {
 			t.Errorf("step %d: the next reading is not due after %v", i, step.pause)
 		}
 	}
-	if w.readSoon(); !w.isDue(now.Add(-time.Hour)) {
+	if !w.isDue("b", now.Add(-time.Hour)) || w.hazard("b") != rulesNotReadYet {
+		t.Error("the reading counts for another archive, which other rules may match")
+	}
+	if w.record("a", now, objects.Rules{Expiry: "soon"}, nil); !w.isDue("a", now.Add(time.Minute)) {
+		t.Error("the warning would outlast the renewal of the credentials")
+	}
+	if w.readSoon(); !w.isDue("a", now.Add(-time.Hour)) {
 		t.Error("a check of the store does not renew the reading")
 	}
 }

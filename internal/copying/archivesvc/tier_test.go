@@ -133,7 +133,7 @@ func TestNoteHazard_RecordsOnlyWhatTheControllerHasRead(t *testing.T) {
 		s := &Service{o: Options{Self: c.self, Quorum: q, Env: env.NewTest(1).Env, Log: slog.New(slog.DiscardHandler),
 			Stores: &archivestore.Stores{Config: settings}}}
 		if c.read != nil {
-			s.lifecycle.record(time.Time{}, *c.read, nil)
+			s.lifecycle.record(s.o.Quorum.Image().Archive().ID, time.Time{}, *c.read, nil)
 		}
 		if s.noteHazard(t.Context()); !slices.Equal(q.hazards, c.want) {
 			t.Errorf("%s: the controller is told %q, want %q", name, q.hazards, c.want)

@@ -8,11 +8,13 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// These causes concern the lifecycle rules and the versioning of the store.
+// These causes concern the lifecycle rules, the versioning and the credentials of the store.
 const (
 	LifecycleRule  objects.Cause = "lifecycle-rule"
 	RulesUnchecked objects.Cause = "rules-unchecked"
 	Unversioned    objects.Cause = "unversioned"
+	RetrievalFees  objects.Cause = "retrieval-fees"
+	TokenExpires   objects.Cause = "token-expires"
 )
 
 // lifecycleFindings reports what any broker has found in the store's rules. Missing versioning and unchecked rules
@@ -22,10 +24,14 @@ func lifecycleFindings(s archivecall.Status) (all []Finding) {
 	for _, b := range s.Brokers {
 		rules.Hazard, rules.Unchecked = cmp.Or(rules.Hazard, b.Rules.Hazard), cmp.Or(rules.Unchecked, b.Rules.Unchecked)
 		rules.Unversioned = rules.Unversioned || b.Rules.Unversioned
+		rules.Fee, rules.Expiry = cmp.Or(rules.Fee, b.Rules.Fee), cmp.Or(rules.Expiry, b.Rules.Expiry)
 	}
 	if rules.Hazard != "" {
 		f := Finding{Severity: trouble.Warning, Cause: LifecycleRule, Text: "a lifecycle rule endangers the archive: " + rules.Hazard,
 			Fix: "Remove the rule, or limit it to other prefixes, and then run `holdfast archive verify`."}
+		if rules.Unchecked != "" { // A failed reading does not clear the hazard of a rule that is gone.
+			f.Fix += " If the rule is already gone, `holdfast archive check` says why the brokers cannot see that."
+		}
 		if s.IsTiered {
 			f.Severity, f.Text = trouble.Problem, f.Text+", and the bucket has the only copy of the old records of tiered topics"
 		}
@@ -39,7 +45,14 @@ func lifecycleFindings(s archivecall.Status) (all []Finding) {
 	if s.IsTiered && rules.Unversioned {
 		all = append(all, Finding{Severity: trouble.Passing, Cause: Unversioned,
 			Text: "the bucket has no versioning, and has the only copy of the old records of tiered topics",
-			Fix:  "Turn on the bucket's versioning, and add a lifecycle rule that expires noncurrent versions after some days."})
+			Fix: "Turn on the bucket's versioning, and add a lifecycle rule that expires noncurrent versions after some days " +
+				"and removes expired delete markers. R2 and Garage have no versioning, so let only the brokers delete there."})
+	}
+	if rules.Fee != "" {
+		all = append(all, Finding{Severity: trouble.Passing, Cause: RetrievalFees, Text: rules.Fee, Fix: objects.FeeAdvice})
+	}
+	if rules.Expiry != "" {
+		all = append(all, Finding{Severity: trouble.Warning, Cause: TokenExpires, Text: rules.Expiry, Fix: objects.ExpiryAdvice})
 	}
 	return all
 }

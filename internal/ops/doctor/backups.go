@@ -34,6 +34,10 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"
 		case x.Cause == archivestatus.LifecycleRule:
 			f.Cause, f.What = risk.BackupLifecycleRule, "the bucket removes objects that the archive needs"
+		case x.Cause == archivestatus.RetrievalFees:
+			f.Cause, f.What = risk.BackupRetrievalFees, "the store charges for every byte that the scrub reads"
+		case x.Cause == archivestatus.TokenExpires:
+			f.Cause, f.What = risk.BackupTokenExpires, "the brokers will lose access to the store"
 		case x.Cause == archivestatus.Unversioned:
 			f.Cause, f.What = risk.TierUnversioned, "a mistaken deletion in the bucket loses old records of tiered topics"
 		case x.Cause == archivestatus.RulesUnchecked:

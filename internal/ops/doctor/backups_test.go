@@ -22,6 +22,8 @@ func TestBackups_RulesOfTheStore(t *testing.T) {
 		{objects.Rules{Unversioned: true, Unchecked: "denied"}, false, "", ""},
 		{objects.Rules{Unversioned: true}, true, "passing", "tier-unversioned"},
 		{objects.Rules{Unchecked: "denied"}, true, "passing", "tier-rules-unchecked"},
+		{objects.Rules{Fee: "rule 1 moves"}, false, "passing", "backup-retrieval-fees"},
+		{objects.Rules{Expiry: "tomorrow"}, false, "warning", "backup-token-expires"},
 	} {
 		findings := archivestatus.Findings(archivecall.Status{
 			Summary: archivecall.Summary{Archive: "a", Ownership: "owner", IsTiered: c.isTiered, Interval: 1e12, History: 1e13},

@@ -68,7 +68,7 @@ func (d Directory) isInDataDir() bool {
 const SharesDisk = "the store is on the disk of the data directory, and is lost with it; mount another disk there, or use S3"
 
 // Warnings implements Warner.
-func (d Directory) Warnings(context.Context) []string {
+func (d Directory) Warnings(context.Context, string) []string {
 	data, err1 := d.FS.Stat(d.DataDir)
 	root, err2 := d.FS.Stat(d.Root)
 	if err1 != nil || err2 != nil || root.Device == 0 || root.Device != data.Device {

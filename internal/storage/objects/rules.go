@@ -12,19 +12,33 @@ type Rules struct {
 	Unchecked string `json:"unchecked,omitzero"`
 	// Unversioned is true if the store is known to keep no versions of deleted objects.
 	Unversioned bool `json:"unversioned,omitzero"`
+	// Fee says why objects of the archive are in a storage class with retrieval fees. It is empty if none are known to be.
+	Fee string `json:"fee,omitzero"`
+	// Expiry says when the credentials expire, if that is soon.
+	Expiry string `json:"expiry,omitzero"`
 }
+
+// These texts follow Rules.Fee and Rules.Expiry in a warning.
+const (
+	FeeAdvice = "Each scrub downloads the whole archive, which can cost more than the class saves. Raise archive.scrub.interval.ms, " +
+		"or use a class without retrieval fees."
+	ExpiryAdvice = "Give every broker and controller a new token, or backups and reads of evicted records will fail."
+)
 
 // RuleReader is implemented by a store that can have lifecycle rules.
 type RuleReader interface {
-	// Rules asks the store for its rules. An error means that the lifecycle rules were not read.
-	Rules(ctx context.Context) (Rules, error)
+	// Rules asks the store for the rules that concern the archive with the given id, or any archive if the id is empty.
+	// An error means that the lifecycle rules were not read; Unversioned may be set even then.
+	Rules(ctx context.Context, archive string) (Rules, error)
 }
 
 // Rules implements RuleReader.
-func (g *Guard) Rules(ctx context.Context) (Rules, error) {
+func (g *Guard) Rules(ctx context.Context, archive string) (Rules, error) {
 	r, is := g.store.(RuleReader)
 	if !is {
 		return Rules{}, nil
 	}
-	return guarded(ctx, g, call{what: "read the lifecycle rules", onlyReads: true}, r.Rules)
+	return guarded(ctx, g, call{what: "read the lifecycle rules", onlyReads: true}, func(ctx context.Context) (Rules, error) {
+		return r.Rules(ctx, archive)
+	})
 }

@@ -151,18 +151,19 @@ func (g *Guard) await(ctx context.Context, signal <-chan struct{}, left func() t
 // Warner is implemented by a store that can report risks to its objects, such as the lifecycle rules of an S3
 // bucket.
 type Warner interface {
-	// Warnings returns one message per risk. Each message says what the operator should do.
-	Warnings(ctx context.Context) []string
+	// Warnings returns one message per risk to the archive with the given id, or to any archive if the id is empty.
+	// Each message says what the operator should do.
+	Warnings(ctx context.Context, archive string) []string
 }
 
 // Warnings implements Warner.
-func (g *Guard) Warnings(ctx context.Context) []string {
+func (g *Guard) Warnings(ctx context.Context, archive string) []string {
 	w, is := g.store.(Warner)
 	if !is {
 		return nil
 	}
 	list, err := guarded(ctx, g, call{what: "ask for its rules", onlyReads: true}, func(ctx context.Context) ([]string, error) {
-		return w.Warnings(ctx), nil
+		return w.Warnings(ctx, archive), nil
 	})
 	if err != nil {
 		return []string{err.Error()}

@@ -46,9 +46,8 @@ func StartAzurite(tb testing.TB) Azurite {
 		s.write(name, text)
 	}
 	host, port, _ := net.SplitHostPort(s.Addr)
-	// The SDK asks for a newer version of the API than Azurite knows.
 	s.command.Args = []string{"--blobHost", host, "--blobPort", port, "--inMemoryPersistence", "--disableTelemetry", "--silent",
-		"--skipApiVersionCheck", "--oauth", "basic", "--cert", "cert.pem", "--key", "key.pem"}
+		"--oauth", "basic", "--cert", "cert.pem", "--key", "key.pem"}
 	s.command.Env = append(s.command.Env, "AZURITE_ACCOUNTS="+AzureAccount+":"+AzureKey, "APPLICATION_INSIGHTS_NO_STATSBEAT=true")
 	s.launch()
 	s.await("Azurite listens", func() error {

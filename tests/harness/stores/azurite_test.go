@@ -43,6 +43,7 @@ func createContainer(t *testing.T, a stores.Azurite, name string) {
 	key, err := container.NewSharedKeyCredential(stores.AzureAccount, stores.AzureKey)
 	must(t, err)
 	var options container.ClientOptions
+	options.PerCallPolicies = append(options.PerCallPolicies, azure.PinnedVersion{})
 	options.Transport = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: a.CAs}}}
 	client, err := container.NewClientWithSharedKeyCredential(a.Endpoint+"/"+name, key, &options)
 	must(t, err)

@@ -21,7 +21,7 @@ const chunk = objectstest.Archive + "/topic/0/1-a"
 
 func TestGarageConforms(t *testing.T) {
 	began, garage := time.Now(), stores.StartGarage(t)
-	s := conforms(t, garage.Server)
+	s := conforms(t, garage.Server, "404 without the code")
 	refuses(t, garage.Server, "archive.s3.region=eu-west-1", objects.NoSettings, "archive.s3.region=garage")
 
 	err := open(t, garage.Server, "archive.s3.encryption=AES256").Put(t.Context(), chunk+"c", nil)
@@ -42,7 +42,7 @@ func TestGarageConforms(t *testing.T) {
 
 func TestSeaweedFSConforms(t *testing.T) {
 	began, weed := time.Now(), stores.StartSeaweedFS(t)
-	s := conforms(t, weed.Server)
+	s := conforms(t, weed.Server, "")
 
 	weed.ExceedQuota()
 	sites.Await(t, "the quota counts", func() error { // SeaweedFS reports an exceeded quota only as InternalError.
@@ -67,11 +67,13 @@ func open(t *testing.T, server *stores.Server, settings ...string) objects.Store
 	return s
 }
 
-func conforms(t *testing.T, server *stores.Server) objects.Store {
+// conforms tests a server. `warning` is part of the only warning about a plain bucket, or empty if there is none.
+func conforms(t *testing.T, server *stores.Server, warning string) objects.Store {
 	objectstest.Isolate(t)
 	s := open(t, server)
 	objectstest.Conform(t, s, 920) // Together with the directories, 920 objects slightly exceed one listing page.
-	if warnings := s.(objects.Warner).Warnings(t.Context()); len(warnings) > 0 {
+	warnings := s.(objects.Warner).Warnings(t.Context(), objectstest.Archive)
+	if len(warnings) != min(len(warning), 1) || !strings.Contains(fmt.Sprint(warnings), warning) {
 		t.Errorf("a plain bucket has the warnings %q", warnings)
 	}
 	refuses(t, server, "archive.url=s3://no-such-bucket", objects.NoStore, "create it")

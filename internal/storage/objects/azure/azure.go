@@ -66,12 +66,21 @@ func (s *store) try(ctx context.Context, verb, name string, request func(*contai
 
 // Put implements objects.Store. Azure verifies the MD5 checksum before it stores the blob.
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
-	sum := md5.Sum(content)
-	return s.try(ctx, "put", name, func(c *container.Client) error {
-		_, err := c.NewBlockBlobClient(s.Key(name)).Upload(ctx, streaming.NopCloser(bytes.NewReader(content)),
+	sum, isImmutable := md5.Sum(content), false
+	err := s.try(ctx, "put", name, func(c *container.Client) error {
+		out, err := c.NewBlockBlobClient(s.Key(name)).Upload(ctx, streaming.NopCloser(bytes.NewReader(content)),
 			&blockblob.UploadOptions{TransactionalValidation: blob.TransferValidationTypeMD5(sum[:])})
+		if err == nil && out.ETag == nil {
+			return httpstore.NoETag
+		}
+		r, is := errors.AsType[*errorResponse](err)
+		isImmutable = is && r.diagnose() == immutable
 		return err
 	})
+	if isImmutable {
+		return s.UnlessStored(ctx, name, content, err)
+	}
+	return err
 }
 
 func (s *store) download(ctx context.Context, name string, from int64, most int) ([]byte, error) {
@@ -146,18 +155,4 @@ func (s *store) deleteOne(ctx context.Context, name string) error {
 		return nil
 	}
 	return err
-}
-
-// rulesUnchecked is what the store says about its rules. They belong to Azure Resource Manager, which neither an
-// account key nor a SAS token can ask.
-const rulesUnchecked = "the storage account's lifecycle rules and versioning were not checked, because Azure's blob API does not show them"
-
-// Rules implements objects.RuleReader.
-func (s *store) Rules(context.Context) (objects.Rules, error) {
-	return objects.Rules{Unchecked: rulesUnchecked}, nil
-}
-
-// Warnings implements objects.Warner.
-func (s *store) Warnings(context.Context) []string {
-	return []string{rulesUnchecked + "; make sure that no rule deletes blobs below " + s.URL("") + " or moves them to the archive tier"}
 }

@@ -56,9 +56,11 @@ func TestRefusals(t *testing.T) {
 		"challenge": {reply(401, "", "WWW-Authenticate", "Bearer authorization_uri=https://"+loginHost+"/other resource_id=other"),
 			objects.Denied, "401", final},
 		"archive tier": {reply(409, "", "x-ms-error-code", "BlobArchived"), objects.Denied, "lifecycle rule", final},
-		"immutable":    {refuse(409, "BlobImmutableDueToPolicy", ""), objects.Denied, "immutability policy", final},
+		"lease":        {refuse(412, "LeaseIdMissing", ""), objects.Denied, "a lease", final},
 		"busy":         {refuse(503, "ServerBusy", ""), objects.Throttled, "ServerBusy", repeated},
-		"500":          {refuse(500, "OperationTimedOut", ""), objects.Failed, "OperationTimedOut", repeated},
+		"500":          {refuse(500, "OperationTimedOut", ""), objects.Throttled, "OperationTimedOut", repeated},
+		"other 500":    {refuse(500, "InternalError", ""), objects.Failed, "InternalError", repeated},
+		"error in 200": {refuse(200, "BlobNotFound", ""), objects.Failed, "200 BlobNotFound", repeated},
 		"checksum":     {refuse(400, "Md5Mismatch", ""), objects.Failed, "altered", repeated},
 		"other 2xx":    {reply(203, "access-token"), objects.Failed, "unexpected status 203", repeated},
 		"no reply":     {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, objects.Unreachable, "broke", repeated},
@@ -226,12 +228,86 @@ func TestIdentity_RefusesToDetectTheRegion(t *testing.T) {
 func TestRulesAreSaidToBeUnchecked(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		guard := objects.NewGuard(w.open(), w.env.Clock)
-		rules, err := guard.Rules(t.Context())
-		if warnings := fmt.Sprint(guard.Warnings(t.Context())); err != nil || rules != (objects.Rules{Unchecked: rulesUnchecked}) ||
+		rules, err := guard.Rules(t.Context(), "")
+		if warnings := fmt.Sprint(guard.Warnings(t.Context(), "")); err != nil || rules != (objects.Rules{Unchecked: rulesUnchecked}) ||
 			!strings.Contains(warnings, "were not checked") || !strings.Contains(warnings, "azblob://backups/prod") {
 			t.Errorf("got %+v, the warnings %s and error %v", rules, warnings, err)
 		}
 	})
+}
+
+func TestAPIVersionIsPinned(t *testing.T) {
+	for name, use := range everyLogin {
+		inWorld(t, func(t *testing.T, w *world) {
+			use(w)
+			for verb, call := range calls(t, w.begun()) {
+				must(t, call())
+				if got := fmt.Sprint(w.seen()[0].Header.Values("X-Ms-Version")); got != "[2023-11-03]" {
+					t.Errorf("%s with %s has the version %s", verb, name, got)
+				}
+			}
+		})
+	}
+}
+
+func TestUploadNeedsAnETag(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.fail(storeHost, 100, reply(201, ""))
+		fails(t, w.open().Put(t.Context(), chunk, nil), objects.Failed, "ETag")
+	})
+}
+
+func TestRepeatedUploadToAnImmutableContainer(t *testing.T) {
+	for _, code := range []string{"BlobImmutableDueToPolicy", "BlobImmutableDueToLegalHold"} {
+		inWorld(t, func(t *testing.T, w *world) {
+			s, immutable := w.begun(), refuse(409, code, "")
+			w.fail(storeHost, 1, refuse(500, "OperationTimedOut", ""), immutable)
+			objectstest.Put(t, s, chunk, []byte("0123456789"))
+			for _, other := range []string{"012345678", "0123456780", "01234567890"} {
+				w.fail(storeHost, 1, immutable)
+				fails(t, s.Put(t.Context(), chunk, []byte(other)), objects.Denied, "immutability policy")
+			}
+			w.fail(storeHost, 1, immutable)
+			fails(t, s.Delete(t.Context(), objectstest.Permit(t), chunk), objects.Denied, "immutability policy")
+		})
+	}
+}
+
+// The clock of a synctest bubble starts on 2000-01-01.
+func TestWarnsBeforeASASTokenExpires(t *testing.T) {
+	for times, want := range map[string]string{
+		"si=policy":                              "",
+		"se=2000-02-01":                          "",
+		"se=2000-01-10":                          "2000-01-10 00:00 UTC",
+		"se=2000-01-10T08:30Z":                   "2000-01-10 08:30 UTC",
+		"se=2000-01-10T08%3A30%3A00.5Z":          "2000-01-10 08:30 UTC",
+		"se=2001-01-01&ske=2000-01-03T00:00:00Z": "2000-01-03 00:00 UTC",
+		"st=1999-12-31&se=2000-01-07":            "",
+		"st=1999-12-26&se=2000-01-02":            "2000-01-02 00:00 UTC",
+	} {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.useSAS()
+			w.settings.Azure.SASToken += "&" + times
+			s := objects.NewGuard(w.open(), w.env.Clock)
+			rules, err := s.Rules(t.Context(), "")
+			if said := fmt.Sprint(s.Warnings(t.Context(), "")); err != nil || (rules.Expiry == "") != (want == "") ||
+				!strings.Contains(said, want) {
+				t.Errorf("%s: got %+v, the warnings %s and error %v", times, rules, said, err)
+			}
+		})
+	}
+}
+
+func TestWarnsOfATierWithRetrievalFees(t *testing.T) {
+	for tier, want := range map[string]bool{"Hot": false, "Cool": true, "Cold": true} {
+		inWorld(t, func(t *testing.T, w *world) {
+			w.fail(storeHost, 1, reply(200, "", "x-ms-access-tier", tier))
+			said := fmt.Sprint(w.open().(objects.Warner).Warnings(t.Context(), objectstest.Archive))
+			if strings.Contains(said, "archive.scrub.interval.ms") != want || !strings.Contains(said, "soft delete") {
+				t.Errorf("%s: got the warnings %s", tier, said)
+			}
+		})
+	}
 }
 
 func FuzzErrorResponse(f *testing.F) {

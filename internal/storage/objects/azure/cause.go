@@ -26,7 +26,8 @@ var (
 		"needs the permissions rwdl on the container, and an identity needs the role Storage Blob Data Contributor")
 	archived = httpstore.Final(objects.Denied, "the blob was moved to the archive tier; rehydrate it, and remove the account's "+
 		"lifecycle rule")
-	locked = httpstore.Final(objects.Denied, "an immutability policy, a legal hold, a lease or a snapshot protects the blob")
+	immutable = httpstore.Final(objects.Denied, "an immutability policy or a legal hold protects the blob")
+	locked    = httpstore.Final(objects.Denied, "a lease or a snapshot protects the blob")
 )
 
 // byCode maps the error codes of Azure Blob Storage to diagnoses.
@@ -45,13 +46,14 @@ var byCode = map[string]httpstore.Diagnosis{
 
 	"BlobArchived":                archived,
 	"BlobBeingRehydrated":         archived,
-	"BlobImmutableDueToPolicy":    locked,
-	"BlobImmutableDueToLegalHold": locked,
+	"BlobImmutableDueToPolicy":    immutable,
+	"BlobImmutableDueToLegalHold": immutable,
 	"LeaseIdMissing":              locked,
 	"SnapshotsPresent":            locked,
 
-	"ServerBusy":  httpstore.Throttled,
-	"Md5Mismatch": httpstore.Altered,
+	"ServerBusy":        httpstore.Throttled,
+	"OperationTimedOut": httpstore.Throttled, // has the status 500
+	"Md5Mismatch":       httpstore.Altered,
 }
 
 func diagnose(err error) httpstore.Diagnosis {

@@ -28,7 +28,8 @@ const (
 type login struct {
 	client *container.Client
 	// secrets returns the texts that no error may contain. It is nil if there are no credentials yet.
-	secrets func() []string
+	secrets  func() []string
+	validity validity
 }
 
 // hide replaces the login's secrets in `text` with "[hidden]", because a server or a proxy may echo a request.
@@ -79,7 +80,7 @@ func (l *logins) load() (login, error) {
 			return login{}, err
 		}
 		client, err := container.NewClient(l.containerURL(), identity, l.options())
-		return login{client, identity.secrets}, err
+		return login{client: client, secrets: identity.secrets}, err
 	case s.Azure.AccountKey != "":
 		return l.withKey("archive.azure.account.key", s.Azure.AccountKey)
 	case s.Azure.SASToken != "":
@@ -103,7 +104,7 @@ func (l *logins) withKey(setting, key string) (login, error) {
 		return login{}, fmt.Errorf("%s has no account key; expected only the key in Base64, and not a connection string", setting)
 	}
 	client, err := container.NewClientWithSharedKeyCredential(l.containerURL(), credential, l.options())
-	return login{client, func() []string { return []string{key} }}, err
+	return login{client: client, secrets: func() []string { return []string{key} }}, err
 }
 
 func (l *logins) withSAS(setting, token string) (login, error) {
@@ -116,13 +117,28 @@ func (l *logins) withSAS(setting, token string) (login, error) {
 	signature := strings.ReplaceAll(query.Get("sig"), " ", "+")
 	query.Set("sig", signature)
 	client, err := container.NewClientWithNoCredential(l.containerURL()+"?"+query.Encode(), l.options())
-	return login{client, func() []string { return []string{signature} }}, err
+	return login{client: client, secrets: func() []string { return []string{signature} }, validity: validityOf(query)}, err
 }
 
 func (l *logins) containerURL() string { return l.settings.Endpoint + "/" + l.settings.Azure.Container }
 
 func (l *logins) options() *container.ClientOptions {
-	return &container.ClientOptions{ClientOptions: sdkOptions(httpstore.Client{Transport: l.transport, ReadError: readErrorResponse})}
+	options := sdkOptions(httpstore.Client{Transport: l.transport, ReadError: readErrorResponse})
+	options.PerCallPolicies = []policy.Policy{PinnedVersion{}}
+	return &container.ClientOptions{ClientOptions: options}
+}
+
+const apiVersion = "2023-11-03"
+
+// PinnedVersion is a per-call policy that sets the version of the blob API. The SDK would ask for its newest version,
+// which a region refuses until that version is deployed there.
+type PinnedVersion struct{}
+
+// Do implements policy.Policy.
+func (PinnedVersion) Do(q *policy.Request) (*http.Response, error) {
+	headers := map[string][]string(q.Raw().Header) // The SDK does not use the canonical spelling that Header.Set would replace.
+	headers["x-ms-version"] = []string{apiVersion}
+	return q.Next()
 }
 
 // sdkOptions makes the SDK send each request once, through the given client.

@@ -165,7 +165,7 @@ func (w *world) answer(p http.ResponseWriter, q *http.Request) {
 	case q.Method == http.MethodPut && !isIntact:
 		refuse(400, "Md5Mismatch", "")(p, q)
 	case q.Method == http.MethodPut:
-		p.WriteHeader(http.StatusCreated)
+		reply(http.StatusCreated, "", "ETag", `"0x1"`)(p, q)
 	case key == "":
 		reply(200, page.String())(p, q)
 	case !has:

@@ -69,17 +69,26 @@ func (s *store) try(ctx context.Context, verb, name string, request func(signing
 // Put implements objects.Store. It sends an MD5 checksum, because that is the only checksum that every server
 // verifies.
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
-	sum := md5.Sum(content)
-	return s.try(ctx, "put", name, func(as signingKeys) error {
+	sum, isLocked := md5.Sum(content), false
+	err := s.try(ctx, "put", name, func(as signingKeys) error {
 		in := &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.Key(name)), Body: bytes.NewReader(content),
 			ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}
 		s.askToEncrypt(in)
 		out, err := s.client.PutObject(ctx, in, as.apply)
 		if err != nil {
+			r, is := errors.AsType[*errorResponse](err)
+			isLocked = is && r.diagnose() == locked
 			return s.explainPut(err)
+		}
+		if aws.ToString(out.ETag) == "" {
+			return httpstore.NoETag
 		}
 		return s.confirmEncrypted(out)
 	})
+	if isLocked {
+		return s.UnlessStored(ctx, name, content, err)
+	}
+	return err
 }
 
 func (s *store) download(ctx context.Context, name string, from int64, most int) ([]byte, error) {

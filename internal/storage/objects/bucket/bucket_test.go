@@ -99,6 +99,8 @@ func TestRefusals(t *testing.T) {
 		"503":           {reply(503, ""), objects.Throttled, "overloaded", repeated},
 		"429":           {reply(429, ""), objects.Throttled, "limits", repeated},
 		"500":           {refuse(500, "InternalError", ""), objects.Failed, "its own log", repeated},
+		"error in 200":  {refuse(200, "InternalError", secretKey), objects.Failed, "200 InternalError", repeated},
+		"after spaces":  {reply(200, " \n<?xml version='1.0'?> <Error><Code>NoSuchKey</Code></Error>"), objects.Failed, "200", repeated},
 		"502":           {reply(502, "<html>"), objects.Unreachable, "proxy", repeated},
 		"digest":        {refuse(400, "BadDigest", ""), objects.Failed, "altered", repeated},
 		"slow request":  {refuse(400, "RequestTimeout", ""), objects.Unreachable, "too slowly", repeated},
@@ -235,6 +237,38 @@ func TestDeleteOfMissingObjectAtGoogle(t *testing.T) {
 	})
 }
 
+func TestUploadNeedsAnETag(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		s := w.begun()
+		w.fail(100, reply(200, ""))
+		fails(t, s.Put(t.Context(), chunk+"b", []byte("x")), objects.Failed, "ETag")
+		w.fail(1, reply(200, "<html>Welcome</html>"))
+		objectstest.Put(t, s, chunk+"b", []byte("x"))
+		objectstest.Has(t, s, chunk+"b", []byte("x"))
+	})
+}
+
+func TestRepeatedUploadToALockedBucket(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		s := w.begun()
+		for content, cause := range map[string]objects.Cause{"0123456789": "", "012345678": objects.Denied} {
+			w.fail(1, refuse(403, "RetentionPolicyNotMet", ""))
+			objectstest.Fails(t, s.Put(t.Context(), chunk, []byte(content)), cause)
+		}
+	})
+}
+
+func TestEmptyPageIsNoEmptyStore(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.objects["prod/"+objectstest.Archive+"/points/1"] = nil
+		w.fail(1, w.answer, w.answer, // The chunk and the marker are missing.
+			reply(200, "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken>"+
+				"</ListBucketResult>"))
+		_, err := w.open().Get(t.Context(), chunk, 0, 1)
+		objectstest.Fails(t, err, objects.Missing)
+	})
+}
+
 func TestTLS(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		certificate, ca := certificateOf(t, storeHost)
@@ -261,6 +295,7 @@ func TestWarnings(t *testing.T) {
 		return reply(200, "<LifecycleConfiguration><Rule><ID>r</ID>"+inside+"</Rule></LifecycleConfiguration>")
 	}
 	const on, expires = "<Status>Enabled</Status>", "<Expiration><Days>30</Days></Expiration>"
+	const markers = "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"
 	keeps := func(n string) string {
 		return "<NoncurrentVersionExpiration><NewerNoncurrentVersions>" + n + "</NewerNoncurrentVersions></NoncurrentVersionExpiration>"
 	}
@@ -277,37 +312,41 @@ func TestWarnings(t *testing.T) {
 		says            string
 	}{
 		"no rules":       {none, plain, ""},
-		"none at Garage": {reply(404, ""), plain, ""},
+		"none at Garage": {reply(404, ""), plain, "Garage"},
+		"another 404":    {refuse(404, "NoSuchKey", ""), plain, "rules cannot be read"},
+		"versions 404":   {none, reply(404, "<html>"), "may keep deleted objects"},
 		"no such thing":  {reply(501, ""), reply(501, ""), ""},
 		"expiry":         {rule(on + expires), plain, "deletes old objects"},
 		"inside":         {rule(on + expires + "<Filter><Prefix>prod/a</Prefix></Filter>"), plain, "deletes old objects"},
 		"elsewhere":      {rule(on + expires + "<Filter><Prefix>prod-logs/</Prefix></Filter>"), plain, ""},
 		"old form":       {rule(on + expires + "<Prefix>logs/</Prefix>"), plain, ""},
 		"tagged":         {rule(on + expires + "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"), plain, "by tag is not"},
-		"by size":        {rule(on + expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), plain, "by size is not"},
+		"by size":        {rule(on + expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), plain, "deletes old objects"},
 		"and":            {rule(on + expires + and("prod/")), plain, "by tag is not"},
 		"and elsewhere":  {rule(on + expires + and("logs/")), plain, ""},
 		"a tier":         {rule(on + moves("INTELLIGENT_TIERING")), plain, "not understood, because it has a transition"},
 		"MinIO's":        {rule(on + "<AllVersionsExpiration><Days>3</Days></AllVersionsExpiration>"), plain, "AllVersionsExpiration"},
-		"Google's":       {rule("<Action><Delete/></Action><Condition><Age>30</Age></Condition>"), plain, "the element Action"},
+		"Google's":       {rule("<Action><Delete/></Action><Condition><Age>30</Age></Condition>"), plain, "deletes old objects"},
+		"Google's old":   {rule("<Action><Delete/></Action><Condition><IsLive>false</IsLive></Condition>"), versioned, ""},
 		"no status":      {rule(""), plain, "neither enabled"},
 		"a listing":      {reply(200, "<ListBucketResult/>"), plain, "rules are not understood"},
 		"no XML":         {reply(200, "{}"), plain, "rules are not understood"},
 		"some versions":  {rule(on + "<NoncurrentVersionExpiration/>" + and("")), versioned, "for ever"},
 		"disabled":       {rule("<Status>Disabled</Status>" + expires), plain, ""},
 		"Glacier":        {rule(on + moves("GLACIER")), plain, "cannot be read at once"},
-		"cheaper":        {rule(on + moves("STANDARD_IA")), plain, ""},
+		"cheaper":        {rule(on + moves("STANDARD_IA")), plain, "archive.scrub.interval.ms"},
 		"versions":       {none, versioned, "for ever"},
-		"versions go":    {rule(on + "<NoncurrentVersionExpiration></NoncurrentVersionExpiration>"), versioned, ""},
+		"versions go":    {rule(on + "<NoncurrentVersionExpiration/>" + markers), versioned, ""},
+		"markers stay":   {rule(on + "<NoncurrentVersionExpiration/>"), versioned, "ExpiredObjectDeleteMarker"},
 		"newest stay":    {rule(on + keeps("3")), versioned, "without NewerNoncurrentVersions"},
-		"none stays":     {rule(on + keeps("0")), versioned, ""},
+		"none stays":     {rule(on + keeps("0") + markers), versioned, ""},
 		"hidden rules":   {refuse(403, "AccessDenied", ""), plain, "s3:GetLifecycleConfiguration"},
 		"hidden version": {none, refuse(403, "AccessDenied", ""), "s3:GetBucketVersioning"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.fail(1, c.rules, c.versions)
-				got := w.open().(objects.Warner).Warnings(t.Context())
+				got := w.open().(objects.Warner).Warnings(t.Context(), "")
 				if len(got) != min(len(c.says), 1) || !strings.Contains(strings.Join(got, ""), c.says) {
 					t.Errorf("got %q, want %q", got, c.says)
 				}
@@ -342,7 +381,7 @@ func TestRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				w.fail(1, c.rules, c.versions)
-				got, err := objects.NewGuard(w.open(), w.env().Clock).Rules(t.Context())
+				got, err := objects.NewGuard(w.open(), w.env().Clock).Rules(t.Context(), "")
 				if c.want.Unchecked != "" && strings.Contains(got.Unchecked, c.want.Unchecked) {
 					got.Unchecked = c.want.Unchecked
 				}
@@ -354,7 +393,7 @@ func TestRules(t *testing.T) {
 	}
 	inWorld(t, func(t *testing.T, w *world) {
 		w.fail(1, refuse(403, "AccessDenied", ""))
-		_, err := w.open().(objects.RuleReader).Rules(t.Context())
+		_, err := w.open().(objects.RuleReader).Rules(t.Context(), "")
 		fails(t, err, objects.Denied, "s3:GetLifecycleConfiguration")
 	})
 }
@@ -362,8 +401,9 @@ func TestRules(t *testing.T) {
 func FuzzJudgeRules(f *testing.F) {
 	f.Add([]byte("<LifecycleConfiguration><Rule><ID>a&#10;b</ID><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"))
 	f.Add([]byte("<LifecycleConfiguration><Rule><Filter><And><Tag>k</Tag></And></Filter><Other/></Rule></LifecycleConfiguration>"))
+	f.Add([]byte("<LifecycleConfiguration>" + googleRule("<Delete/>", "<MatchesSuffix>k</MatchesSuffix>") + "</LifecycleConfiguration>"))
 	f.Fuzz(func(t *testing.T, document []byte) {
-		got := checkRules(document, "prod/", "s3://backups/prod").warnings
+		got := checkRules(document, keysOf("prod/", ""), "s3://backups/prod").warnings
 		isRules := bytes.Contains(document, []byte("LifecycleConfiguration"))
 		if len(got) > warnedMax || !isRules && len(got) == 0 || strings.ContainsAny(strings.Join(got, ""), "\n\x1b") {
 			t.Errorf("got %q", got)

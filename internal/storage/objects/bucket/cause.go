@@ -26,6 +26,7 @@ var (
 	wrongSecret = httpstore.Final(objects.Denied, "the secret is not that of the access key, or a proxy alters requests; correct it")
 	noKMSKey    = httpstore.Final(objects.Denied, "the KMS key cannot be used; check archive.s3.kms.key.id, that the key is enabled, "+
 		"and that it allows kms:GenerateDataKey and kms:Decrypt")
+	locked   = httpstore.Final(objects.Denied, "a retention policy or a hold protects the object")
 	declined = service.DiagnoseStatus(http.StatusBadRequest)
 )
 
@@ -51,6 +52,10 @@ var byCode = map[string]httpstore.Diagnosis{
 	"RequestTimeTooSkewed":  httpstore.Skewed,
 	"InvalidObjectState": httpstore.Final(objects.Denied, "the object was moved to a class such as Glacier; restore it there, "+
 		"and remove the bucket's lifecycle rule"),
+
+	"RetentionPolicyNotMet":      locked, // sent by Google
+	"ObjectUnderActiveHold":      locked, // sent by Google
+	"ObjectLockedByBucketPolicy": locked, // sent by R2
 
 	"SlowDown":                httpstore.Throttled,
 	"RequestLimitExceeded":    httpstore.Throttled,

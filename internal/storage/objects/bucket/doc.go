@@ -1,7 +1,7 @@
 // Package bucket implements objects.Store on Amazon S3 and S3-compatible servers, for backups.
 //
-// The package relies on neither ETags nor conditional writes, because servers differ in both. It does not use
-// multipart uploads.
+// The package relies on neither the value of an ETag nor conditional writes, because servers differ in both. It does
+// not use multipart uploads.
 //
 // # Invariants
 //

@@ -53,8 +53,8 @@ func TestEncryption_AStoreThatCannot(t *testing.T) {
 		cause  objects.Cause
 		says   string
 	}{
-		"ignores it":   {reply(200, ""), objects.NoSettings, "confirms none"},
-		"another kind": {reply(200, "", encryptionHeader, "AES256"), objects.NoSettings, "confirms AES256"},
+		"ignores it":   {reply(200, "", "ETag", "1"), objects.NoSettings, "confirms none"},
+		"another kind": {reply(200, "", "ETag", "1", encryptionHeader, "AES256"), objects.NoSettings, "confirms AES256"},
 		"no KMS":       {refuse(501, "NotImplemented", "KMS is not configured"), objects.NoSettings, "archive.s3.encryption=aws:kms"},
 		"disabled key": {refuse(400, "KMS.DisabledException", ""), objects.Denied, "archive.s3.kms.key.id"},
 		"no right":     {refuse(403, "AccessDenied", "not authorized to perform: kms:GenerateDataKey"), objects.Denied, "kms:Decrypt"},

@@ -140,6 +140,7 @@ func (w *world) answer(p http.ResponseWriter, q *http.Request) {
 		refuse(400, "BadDigest", "")(p, q)
 	case q.Method == http.MethodPut:
 		w.change(func() { w.objects[key] = body })
+		p.Header().Set("ETag", fmt.Sprintf(`"%x"`, sum))
 	case q.Method == http.MethodPost:
 		w.deleteBatch(p, body)
 	case q.Method == http.MethodDelete && w.locked[key] != "":

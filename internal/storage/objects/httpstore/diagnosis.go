@@ -58,6 +58,9 @@ var (
 // BadResponse is the error for a response that the service would not send. Its value is the reason.
 type BadResponse string
 
+// NoETag is the error for an upload that only a proxy or another web server may have accepted.
+const NoETag BadResponse = "it has no ETag to confirm the upload"
+
 // Error returns a sentence with the reason.
 func (b BadResponse) Error() string { return "the answer cannot be used, for " + string(b) }
 

@@ -44,3 +44,13 @@ func FuzzReadPart(f *testing.F) {
 		}
 	})
 }
+
+func FuzzErrorDocument(f *testing.F) {
+	f.Add("\ufeff <?xml version='1.0'?><Error><Code>InternalError</Code></Error>")
+	f.Add("<DeleteResult><Error/></DeleteResult>")
+	f.Fuzz(func(t *testing.T, body string) {
+		if isErrorDocument([]byte(body)) && !strings.Contains(body, "Error") || isErrorDocument([]byte("<DeleteResult>"+body)) {
+			t.Errorf("%q counts as an error", body)
+		}
+	})
+}

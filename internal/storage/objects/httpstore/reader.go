@@ -1,6 +1,7 @@
 package httpstore
 
 import (
+	"bytes"
 	"context"
 	"path"
 	"slices"
@@ -71,12 +72,36 @@ func (r Reader) hasArchiveOf(ctx context.Context, name string) error {
 	if cause := objects.CauseOf(err); cause != objects.Missing && cause != objects.Failed && cause != objects.Throttled {
 		return err
 	}
-	points, unlisted := r.ListPage(ctx, path.Join(top, objects.PointsDir), "")
+	hasPoints, unlisted := r.hasObjects(ctx, path.Join(top, objects.PointsDir))
 	switch {
-	case unlisted != nil || slices.ContainsFunc(points.Entries, func(e objects.Entry) bool { return !e.IsDir }):
+	case unlisted != nil || hasPoints:
 		return unlisted
 	case objects.CauseOf(err) == objects.Missing:
 		return objects.Errorf(objects.NoStore, "%s does not have %s", r.URL(""), marker)
+	}
+	return err
+}
+
+// hasObjects reports whether a directory has an object. A page can be empty without being the last, as when it covers
+// only delete markers.
+func (r Reader) hasObjects(ctx context.Context, dir string) (bool, error) {
+	token := ""
+	for range pagesMax {
+		page, err := r.ListPage(ctx, dir, token)
+		has := slices.ContainsFunc(page.Entries, func(e objects.Entry) bool { return !e.IsDir })
+		if token = page.Next; err != nil || has || token == "" {
+			return has, err
+		}
+	}
+	return false, objects.Errorf(objects.Failed, "list %s: it has more than %d pages", r.URL(dir), pagesMax)
+}
+
+// UnlessStored handles the `refusal` to overwrite an immutable object. It returns nil if the object already has
+// `content`, as after an upload whose response was lost.
+func (r Reader) UnlessStored(ctx context.Context, name string, content []byte, refusal error) error {
+	stored, err := r.Download(ctx, name, 0, len(content)+1)
+	if objects.CauseOf(err) == objects.Missing || err == nil && !bytes.Equal(stored, content) {
+		return refusal
 	}
 	return err
 }

@@ -1,10 +1,13 @@
 package httpstore
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/xml"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -144,7 +147,7 @@ func (w Client) Do(q *http.Request) (*http.Response, error) {
 	if p.StatusCode/100 == 2 {
 		p.Body = progressBody{p.Body, moved}
 	}
-	if p.StatusCode/100 == 2 && asksForRange(q) {
+	if p.StatusCode/100 == 2 && asksForRange(q) && !mayHideError(p) {
 		return p, nil
 	}
 	defer p.Body.Close()
@@ -157,10 +160,45 @@ func (w Client) Do(q *http.Request) (*http.Response, error) {
 		return nil, connError{err}
 	case len(document) == documentMax:
 		return nil, BadResponse("it is too long")
+	case isErrorDocument(document): // The error's code is not trusted, so that such a response never proves an object missing.
+		said := w.ReadError(p.StatusCode, p.Header, io.LimitReader(bytes.NewReader(document), errorResponseMax))
+		return nil, Long(objects.Failed, fmt.Sprintf("%s (%v)", Failing.Text, said))
 	}
 	whole := *p
 	whole.Body = io.NopCloser(bytes.NewReader(document))
 	return &whole, nil
+}
+
+// mayHideError reports whether the response to a request for a range may have an error in place of the object. It
+// peeks at the body, which stays readable from its start.
+func mayHideError(p *http.Response) bool {
+	if p.StatusCode == http.StatusPartialContent || p.ContentLength > errorResponseMax {
+		return false
+	}
+	body := bufio.NewReader(p.Body)
+	p.Body = struct {
+		io.Reader
+		io.Closer
+	}{body, p.Body}
+	first, err := body.Peek(1)
+	return err == nil && strings.IndexByte("<"+beforeXML, first[0]) >= 0
+}
+
+// beforeXML has what may precede an XML document: white space and a byte order mark.
+const beforeXML = " \t\r\n\ufeff"
+
+// isErrorDocument reports whether a body is XML with the root element Error. S3 sends that with the status 200 if it
+// fails after it has begun to respond. No object of an archive is XML.
+func isErrorDocument(body []byte) bool {
+	if body = bytes.TrimLeft(body, beforeXML); !bytes.HasPrefix(body, []byte("<")) {
+		return false
+	}
+	for decoder := xml.NewDecoder(bytes.NewReader(body)); ; {
+		token, err := decoder.Token()
+		if root, is := token.(xml.StartElement); is || err != nil {
+			return root.Name.Local == "Error"
+		}
+	}
 }
 
 // asksForRange reports whether a request has the header Range, or Azure's x-ms-range. Azure's SDK does not use the
