@@ -1,6 +1,7 @@
 package archives
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -19,7 +20,8 @@ const finishLong = `End a restore that cannot complete, and open its topics for 
 the records that they lack.
 
 If a missing or corrupt object has stopped the restore, only the records of damaged objects are given up.
-The restore copies all other records to their offsets, and the command waits for that.
+The restore copies all other records to their offsets, and the command waits for that. An object that
+is denied or keeps failing may be intact, so the command then asks for --include-failing.
 
 Otherwise, or with --now, the restore ends at once. Each partition keeps the records that were restored so
 far. The point's later records are missing, and new records get offsets after them.
@@ -32,12 +34,21 @@ func finishCommand(a *connect.App) *cobra.Command {
 		Args: command.ArgRange(1, 1), Example: "  holdfast archive finish 3 --dry-run"}
 	o.planFlags(cmd)
 	now := cmd.Flags().Bool("now", false, "end at once, and give up the intact records that are not copied yet, too")
+	includeFailing := cmd.Flags().Bool("include-failing", false, "also give up objects that cannot be read, but may be intact")
 	return o.setHandler(cmd, func(cmd *cobra.Command, args []string) error {
 		number, err := parseNumber(args[0])
 		if err != nil {
 			return err
 		}
-		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number, *now) })
+		return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error {
+			if !*now && !*includeFailing && !o.dryRun {
+				status, err := c.Status(ctx)
+				if err = cmp.Or(err, restore.RefuseFailing(status, number)); err != nil {
+					return err
+				}
+			}
+			return o.finish(ctx, c, number, *now)
+		})
 	})
 }
 

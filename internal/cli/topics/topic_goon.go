@@ -85,6 +85,9 @@ func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leade
 	if choice, ok := undecidedChoices[o.undecided]; ok {
 		q.UnknownTags.Set(wire.UndecidedTag, []byte{byte(choice)})
 	}
+	if o.includeFailing {
+		q.UnknownTags.Set(wire.IncludeFailingTag, []byte{1})
+	}
 	reply, err := a.Client.Broker(int(leader)).Request(ctx, q)
 	if err != nil {
 		return missingRecords{}, fmt.Errorf("ask broker %d what is missing: %w", leader, err)

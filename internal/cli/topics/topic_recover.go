@@ -30,6 +30,8 @@ type topicRecover struct {
 	execute   bool
 	undecided string
 	without   []int32
+
+	includeFailing bool
 }
 
 const topicRecoverLong = `If the partition has a leader but no replica still has some of its records (they are corrupt on
@@ -42,7 +44,8 @@ command names that replica's broker, and says what to do. The markers of transac
 lost records are written again. If their index is lost too, the command asks for --undecided.
 
 Of a tiered topic, it also lists evicted records whose objects the store has lost, and can give them
-up. First try to put those objects back, as from older versions in the bucket.
+up. First try to put those objects back, as from older versions in the bucket. An object that is
+denied or keeps failing may be intact, so its records are given up only with --include-failing.
 
 A partition without a leader recovers by itself as soon as enough replicas are back: wait for
 them if you can. Use this command only if their disks will never come back. It shows what each
@@ -82,6 +85,7 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
 	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
 	f.Int32SliceVar(&o.without, "without", nil, "with a leader: brokers whose disks are lost for good; --yes removes their replicas")
+	f.BoolVar(&o.includeFailing, "include-failing", false, "also give up objects that cannot be read, but may be intact")
 	f.BoolVarP(&o.execute, "yes", "y", false, "do it")
 	command.AddFlagAlias(cmd, "yes", "execute")
 	_ = cmd.MarkFlagRequired("partition")

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -64,11 +65,14 @@ func (c NoteEvictedDamage) decide(d *decision) (Reply, error) {
 	}
 	topic := d.image.TopicByID(c.ID.TopicID).PlainName()
 	loss := meta.Incident{Number: d.image.LastIncident() + 1, Cause: meta.EvictedRecordsLost, Partitions: 1,
-		Attribution: meta.Attribution{At: d.in.Now, Reason: "objects of the archive with evicted records are missing or corrupt"}}
+		Attribution: meta.Attribution{At: d.in.Now, Reason: "objects of the archive with evicted records are missing, corrupt or unreadable"}}
 	for _, x := range c.Lost {
 		f := newDamagedObject(a, m, x)
 		if old := d.image.DamagedObject(x.DamageKey); old != nil {
 			*f = *old
+		}
+		if f.IsGivenUp() { // The leader has not carried the decision out, so an operator has to decide again.
+			f.GivenUp, f.Cause, f.Text = meta.Attribution{}, x.Cause, strings.ToValidUTF8(clip(x.Text), "")
 		}
 		if f.Loss == 0 {
 			from, to := f.OffsetsIn(d.image.Tier(c.ID))

@@ -22,7 +22,7 @@ func OpenStore(s config.Store, e env.Env) (objects.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return diagnosingStore{store, e.Clock}, nil
+	return newDiagnosingStore(store, e.Clock), nil
 }
 
 func open(s config.Store, e env.Env, dataDir string) (*objects.Guard, error) {

@@ -142,6 +142,7 @@ func EntryOf(f *meta.DamagedObject) archive.Entry {
 // ReadableAgain re-reads objects that are recorded as damaged, and returns the keys of the objects that are intact
 // again.
 func (a Archive) ReadableAgain(ctx context.Context, damaged []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
+	ctx = context.WithValue(ctx, knownDamageKey{}, true)
 	errs := make([]error, len(damaged))
 	failed := inParallel(len(damaged), func(i int) error {
 		switch f := damaged[i]; {

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
@@ -33,6 +34,16 @@ type listRebuilder struct {
 	lost archive.LostList
 	// before is the restore point whose predecessors may have an earlier manifest. It is zero for a page.
 	before meta.PointID
+	// failing, if not nil, receives the error of a chunk that was left out although it may be intact.
+	failing *atomic.Pointer[objects.Error]
+}
+
+// noteDamage reports whether `err` is about a damaged object, and keeps the error if the object may be intact.
+func (r listRebuilder) noteDamage(err error) bool {
+	if r.failing != nil && isFailing(err) {
+		r.failing.Store(objects.ErrorOf(err))
+	}
+	return IsDamage(err)
 }
 
 // rebuild returns the chunks of the lost list, with holes where it finds none; see archive.LostList.Rebuild. It takes
@@ -128,7 +139,7 @@ func (a Archive) allChunks(ctx context.Context, dir string, manifest archive.Obj
 func (r listRebuilder) readFooters(ctx context.Context, chunks []archive.Entry) ([]archive.Entry, error) {
 	found := make([]archive.Entry, len(chunks))
 	err := inParallel(len(chunks), func(i int) (err error) {
-		if found[i], err = r.a.describeChunk(ctx, archive.Dir(r.id), chunks[i].Object); IsDamage(err) {
+		if found[i], err = r.a.describeChunk(ctx, archive.Dir(r.id), chunks[i].Object); r.noteDamage(err) {
 			return nil
 		}
 		return err
@@ -186,7 +197,7 @@ func (r listRebuilder) withoutContradictions(ctx context.Context, chunks []archi
 			ours, err := r.samples(ctx, x, y.From, min(x.To, y.To))
 			theirs, other := r.samples(ctx, y, y.From, min(x.To, y.To))
 			for _, err := range []error{err, other} {
-				if err != nil && !IsDamage(err) {
+				if err != nil && !r.noteDamage(err) {
 					return nil, err
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -24,6 +25,8 @@ type EvictedRepair struct {
 	// restore point, whose predecessors may have an earlier manifest. The caller sets both.
 	Known     []*meta.DamagedObject
 	NextPoint meta.PointID
+	// IncludesFailing lets an operator's decision also give up objects with the cause objects.Failing, which may be intact.
+	IncludesFailing bool
 
 	// Lost lists the damaged objects that stay in use, and Gaps the offsets that the new manifest has gaps for. The
 	// caller must report both before it submits the manifest.
@@ -50,6 +53,10 @@ func (r *EvictedRepair) decision(e archive.Entry) *meta.Attribution {
 	}
 	return nil
 }
+
+// spares reports whether no gap may replace the records that `damage` makes unreadable, whatever was decided. The
+// present error counts, because an object that was missing at the time of the decision may be back.
+func (r *EvictedRepair) spares(damage error) bool { return isFailing(damage) && !r.IncludesFailing }
 
 func (r *EvictedRepair) addLost(e archive.Entry, why error) {
 	if !slices.ContainsFunc(r.Lost, func(d archivecall.Damage) bool { return d.Entry.Name == e.Name }) {
@@ -111,7 +118,7 @@ func (u *Upload) rebuildList(ctx context.Context, list archive.Entry, to kafka.O
 		return lost()
 	}
 	r := listRebuilder{a: u.Archive, id: u.Next.ID, lost: archive.LostList{From: max(list.From, u.Task.Start), To: to,
-		Version: list.Version(), Break: u.Previous.Break, Kept: u.Previous.Kept}}
+		Version: list.Version(), Break: u.Previous.Break, Kept: u.Previous.Kept}, failing: new(atomic.Pointer[objects.Error])}
 	if list.Object == archive.ObjectOf(u.Previous) {
 		r.before = u.Evicted.NextPoint
 	}
@@ -121,6 +128,12 @@ func (u *Upload) rebuildList(ctx context.Context, list archive.Entry, to kafka.O
 	}
 	if err != nil {
 		return nil, err
+	}
+	if failing := r.failing.Load(); failing != nil {
+		damage = objects.Errorf(objects.Failing, "%v, and %v", damage, failing)
+	}
+	if u.Evicted.spares(damage) {
+		decision = nil
 	}
 	if decision == nil && slices.ContainsFunc(chunks, func(e archive.Entry) bool { return e.IsHole() && u.isEvicted(e) }) {
 		return lost()
@@ -143,7 +156,14 @@ func (u *Upload) rebuildList(ctx context.Context, list archive.Entry, to kafka.O
 // replace stays listed until an operator gives it up, because the operator may put it back.
 func (u *Upload) replaceChunk(ctx context.Context, e archive.Entry) ([]archive.Entry, error) {
 	if decision := u.Evicted.decision(e); decision != nil {
-		return u.salvage(ctx, e, decision)
+		gaps := slices.Clone(u.Evicted.Gaps)
+		chunks, err := u.salvage(ctx, e, decision)
+		if !u.Evicted.spares(err) {
+			return chunks, err
+		}
+		u.Evicted.Gaps = gaps
+		u.Evicted.addLost(e, err)
+		return []archive.Entry{e}, nil
 	}
 	if !u.isEvicted(e) {
 		chunks, err := u.uploadAgain(ctx, e)
@@ -196,7 +216,7 @@ func (u *Upload) putSalvaged(ctx context.Context, e archive.Entry, offsets mirro
 			var piece Piece
 			piece, err = cursor.Read(ctx, at, 0)
 			batches = batchesBelow(piece.Batches, offsets.To)
-		} else if IsDamage(err) {
+		} else if IsDamage(err) && !u.Evicted.spares(err) {
 			batches, to, err = archive.GapBatch(at, min(to, offsets.To), reason)
 			u.Evicted.addGap(at, to)
 		}

@@ -1,6 +1,7 @@
 package archivestore_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path"
@@ -11,6 +12,7 @@ import (
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/objects"
 )
 
 // sampleDamage returns the damage record of one of the sample's objects.
@@ -23,14 +25,15 @@ func (s *sample) sampleDamage(random uint64, kind string) *meta.DamagedObject {
 }
 
 // repairEvicted runs the repair of the sample, whose records are all evicted, and makes the result its manifest.
-func (s *sample) repairEvicted(state meta.ManifestState, damaged ...*meta.DamagedObject) (archivestore.EvictedRepair, error) {
+func (s *sample) repairEvicted(state meta.ManifestState, includesFailing bool,
+	damaged ...*meta.DamagedObject) (archivestore.EvictedRepair, error) {
 	old := &meta.Manifest{ID: s.partition, Version: sampleVersion, Random: 1, Size: s.part.Manifest.Size, Sum: s.part.Manifest.Sum,
 		State: state, End: 12}
 	l := archive.LogState{Stable: 12, High: 12, End: 12, LocalStart: 12, Evictable: 12, Tiered: true, Matches: true, IsDated: true,
 		Now: 5000}
 	u := &archivestore.Upload{Archive: s.Archive, Previous: old, Rand: env.NewSeededRand(1), PageChunks: 2}
 	l.Repair, u.DamagedNames = archive.RepairOfTiered(old, damaged, l.LocalStart)
-	l.Repair.From = 0
+	l.Repair.From, u.Evicted.IncludesFailing = 0, includesFailing
 	for _, f := range damaged {
 		if f.Loss != 0 {
 			u.Evicted.Known = append(u.Evicted.Known, f)
@@ -100,13 +103,53 @@ func TestRepair_NeverShortensTheManifestOfEvictedRecords(t *testing.T) {
 			if isGivenUp {
 				f.Loss, f.GivenUp, want, gaps = 1, meta.Attribution{At: 1, Reason: "gone"}, x.givenUp, x.gaps
 			}
-			r, err := s.repairEvicted(state, f)
+			r, err := s.repairEvicted(state, false, f)
 			isLost := !isGivenUp && x.gaps != "[]"
 			if errors.Is(err, archivestore.ErrEvictedLost) != (isLost && state == meta.Damaged) || len(r.Lost) == 1 != isLost {
 				t.Errorf("%s, given up %v: lost %+v, %v", name, isGivenUp, r.Lost, err)
 			}
 			if got := s.shape(t); got != want || fmt.Sprint(r.Gaps) != gaps {
 				t.Errorf("%s, given up %v: got %q with the gaps %v, want %q with %s", name, isGivenUp, got, r.Gaps, want, gaps)
+			}
+		}
+	}
+}
+
+// oneFailing is a store in which the object `name` is intact, but cannot be read.
+type oneFailing struct {
+	memStore
+	name string
+}
+
+func (s oneFailing) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	if name == s.name {
+		return nil, objects.Errorf(objects.Failing, "%s is in Glacier", name)
+	}
+	return s.memStore.Get(ctx, name, from, most)
+}
+
+func TestRepair_WritesNoGapOverAFailingObjectUnlessAsked(t *testing.T) {
+	const chunk, page, manifest = archive.KindChunk, archive.KindPage, archive.KindManifest
+	random := map[string]uint64{chunk: 4, page: 1, manifest: 1}
+	for _, c := range []struct{ givenUp, failing, missing string }{
+		{chunk, chunk, ""}, {page, chunk, page}, {page, page, chunk}, {manifest, chunk, manifest}, {manifest, manifest, chunk},
+	} {
+		for includesFailing, gaps := range map[bool]string{false: "[]", true: "[{4 8}]"} {
+			s, state := newSample(t), meta.PartlyDamaged
+			delete(s.mem, numberedPath(1))
+			delete(s.mem, s.object(random[c.missing], c.missing))
+			s.Store = oneFailing{s.mem, s.object(random[c.failing], c.failing)}
+			f := s.sampleDamage(random[c.givenUp], c.givenUp)
+			if f.Loss, f.GivenUp = 1, (meta.Attribution{At: 1, Reason: "gone"}); c.givenUp == manifest {
+				state = meta.Damaged
+			}
+			r, err := s.repairEvicted(state, includesFailing, f)
+			isKept := len(r.Lost) == 1 && r.Lost[0].Why.Cause == objects.Failing
+			if fmt.Sprint(r.Gaps) != gaps || isKept == includesFailing || (err != nil) != (isKept && c.givenUp == manifest) {
+				t.Errorf("%+v, including failing objects %v: got the gaps %v, lost %+v, %v", c, includesFailing, r.Gaps, r.Lost, err)
+			}
+			if s.Store = s.mem; isKept && c.missing == "" && s.shape(t) != "0 2 4 6 8 10 " {
+				t.Errorf("after the chunk is back, the partition has %q", s.shape(t))
 			}
 		}
 	}

@@ -43,7 +43,7 @@ func (s *Stores) Reader(name string) (*Reader, error) {
 	if s.readers == nil {
 		s.readers = map[string]*Reader{}
 	}
-	s.readers[name] = &Reader{Store: diagnosingStore{store, s.Env.Clock}, Clock: s.Env.Clock}
+	s.readers[name] = &Reader{Store: newDiagnosingStore(store, s.Env.Clock), Clock: s.Env.Clock}
 	if name == "" {
 		s.readers[name].Metadata = s.Metadata
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -126,9 +127,16 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 		texts = append(texts, fmt.Sprintf("the records of %d more objects", more))
 	}
 	text := strings.Join(texts, ", ")
+	if i := slices.IndexFunc(lost, mayBeIntact); i >= 0 && !decision.IncludeFailing {
+		if do {
+			return "", notGivenUp(image, lost[i])
+		}
+		text += "; " + failingAdvice
+	}
 	if len(lost) == 0 || !do {
 		return text, nil
 	}
+	s.failingConsents.set(image, id, decision.IncludeFailing)
 	command := controller.GiveUpEvicted{Claim: controller.ClaimOf(image.Archive()), ID: id, By: decision.By, Reason: decision.Reason}
 	if err := s.submit(ctx, command); err != nil {
 		return "", fmt.Errorf("give up %s: %w", text, err)
@@ -142,5 +150,43 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then", nil
 		}
 	}
+	image = s.o.Quorum.Image()
+	for _, old := range lost {
+		if f := image.DamagedObject(old.DamageKey); f != nil && image.IsLost(f) {
+			return "", notGivenUp(image, f)
+		}
+	}
 	return text + "; what was intact is kept, and `holdfast loss list` has the offsets that were given up", nil
+}
+
+const failingAdvice = "an object that keeps failing may be intact, as in Glacier or under a disabled key, so make it readable, " +
+	"or add --include-failing if its data is gone for good"
+
+func mayBeIntact(f *meta.DamagedObject) bool { return objects.Cause(f.Cause) == objects.Failing }
+
+func notGivenUp(image *meta.Image, f *meta.DamagedObject) error {
+	advice := "put the object back, or trim the partition"
+	if mayBeIntact(f) {
+		advice = failingAdvice
+	}
+	return fmt.Errorf("the partition keeps %s; %s: %w", lostText(image, f), advice, kafka.ErrPolicyViolation)
+}
+
+// failingConsents has the partitions whose last `topic recover` had --include-failing, with the leader epoch of that
+// time. The metadata does not record the flag, so a later leader keeps such objects until an operator decides again.
+// It is safe for concurrent use.
+type failingConsents struct{ epochs sync.Map }
+
+func (c *failingConsents) set(image *meta.Image, id kafka.TopicIDPartition, isGiven bool) {
+	if p, exists := image.Partition(id); exists && isGiven {
+		c.epochs.Store(id, p.LeaderEpoch)
+	} else {
+		c.epochs.Delete(id)
+	}
+}
+
+func (c *failingConsents) has(image *meta.Image, id kafka.TopicIDPartition) bool {
+	epoch, _ := c.epochs.Load(id)
+	p, exists := image.Partition(id)
+	return exists && epoch == p.LeaderEpoch
 }

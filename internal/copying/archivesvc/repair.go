@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/storage/objects"
 )
@@ -67,7 +68,14 @@ func (s *Service) repairOwnership(ctx context.Context, a archivestore.Archive) (
 	// If a claim after the first is gone along with all its restore points, the store may have been rolled back.
 	// The claim is not rewritten then, because only `archive claim` checks the store's contents.
 	isFirst := of.IsOwned() && of.Generation == 1 && found.newestPoint
-	isWhole := found.claim && !archivestore.IsDamage(a.CheckClaim(ctx, found.inventory, of))
+	var unread error
+	if found.claim {
+		unread = a.CheckClaim(ctx, found.inventory, of)
+	}
+	if objects.CauseOf(unread) == archivecall.Retriable {
+		return repaired, unread
+	}
+	isWhole := found.claim && !archivestore.IsDamage(unread)
 	if isWhole || !found.anyPoint && !isFirst {
 		return repaired, nil
 	}

@@ -63,6 +63,9 @@ type Service struct {
 	o         Options
 	monitor   *storeMonitor
 	lifecycle lifecycleWatch
+
+	failingConsents failingConsents
+
 	reads     *backgroundReads
 	uploader  *uploader
 	sweeper   *sweeper

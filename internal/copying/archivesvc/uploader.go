@@ -223,7 +223,7 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archivestore.Upload, con
 	if !works || !leads || task.Action == archive.NoAction {
 		return nil, controller.Claim{}
 	}
-	evicted := archivestore.EvictedRepair{Known: image.LostObjectsOf(id),
+	evicted := archivestore.EvictedRepair{Known: image.LostObjectsOf(id), IncludesFailing: u.s.failingConsents.has(image, id),
 		NextPoint: meta.PointID{Generation: of.Generation, Number: of.NextPoint}}
 	return &archivestore.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
 		DamagedNames: x.damaged, Evicted: evicted,

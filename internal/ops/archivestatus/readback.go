@@ -2,12 +2,14 @@ package archivestatus
 
 import (
 	"fmt"
+	"slices"
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
 )
 
 const readFaster = "If the store works, raise archive.read.bytes.per.second or archive.read.requests.per.second with " +
@@ -60,6 +62,12 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 
 func lostFinding(r *archivecall.ReadBackStatus) Finding {
 	first := r.Lost[0]
+	if !slices.ContainsFunc(r.Lost, func(e archivecall.PartitionError) bool { return e.Cause != objects.Failing }) {
+		return Finding{Severity: trouble.Problem, Cause: EvictedLost,
+			Text: "the only copy of records cannot be read, and their readers wait: " + DamageText(r.Lost, r.LostCount),
+			Fix: fmt.Sprintf("The objects may be intact. Check their storage class, their encryption key and the store's own log. If "+
+				"their data is gone for good, see `%s`.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))}
+	}
 	return Finding{Severity: trouble.Problem, Cause: EvictedLost,
 		Text: "the store has lost the only copy of records, and their readers wait: " + DamageText(r.Lost, r.LostCount),
 		Fix: fmt.Sprintf("Put the objects back, as from older versions in the bucket, and readers go on. If they are gone for good, "+

@@ -92,6 +92,19 @@ func Errors(r archivecall.RestoreStatus) (list []objects.Error) {
 	return list
 }
 
+// RefuseFailing returns an error if the restore `number` has stopped at an object that is neither missing nor corrupt.
+func RefuseFailing(s archivecall.Status, number int64) error {
+	for _, r := range s.Restores {
+		for _, e := range Errors(r) {
+			if r.Number == number && e.Cause == objects.Failing {
+				return failure.WithFix(fmt.Errorf("restore %d waits for an object that may be intact: %s", number, e.Text),
+					"Make the object readable, and the restore goes on. If its data is gone for good, add --include-failing.")
+			}
+		}
+	}
+	return nil
+}
+
 // Damage returns the errors of a restore that are due to a missing or corrupt object, including objects deleted
 // because the restore point expired.
 func Damage(r archivecall.RestoreStatus) []objects.Error {

@@ -44,3 +44,11 @@ func TestWatcher_ALaterRestoreIsNotTakenForIt(t *testing.T) {
 		t.Errorf("stage %d, and no error", stage)
 	}
 }
+
+func TestRefuseFailing_OnlyForAnObjectThatMayBeIntact(t *testing.T) {
+	for cause, want := range map[objects.Cause]bool{objects.Failing: true, objects.Missing: false, objects.Corrupt: false} {
+		if err := RefuseFailing(troubled(cause), 2); (err != nil) != want || RefuseFailing(troubled(cause), 3) != nil {
+			t.Errorf("%s: got error %v", cause, err)
+		}
+	}
+}

@@ -23,6 +23,9 @@ const ForcedElectionTag = 10_000
 // UndecidedTag is the one that holds ForcedElection.Undecided, if that is set.
 const UndecidedTag = 10_001
 
+// IncludeFailingTag is the tag that holds ForcedElection.IncludeFailing, if that is set.
+const IncludeFailingTag = 10_002
+
 // What an operator chooses for transactions whose markers may be among lost records.
 const (
 	UndecidedAbort  int8 = 1
@@ -35,6 +38,8 @@ type ForcedElection struct {
 	ValidateOnly bool // say what would be lost, and change nothing
 	Reason       string
 	Undecided    int8 // 0: nothing is chosen
+	// IncludeFailing also gives up evicted records whose objects cannot be read, but are neither missing nor corrupt.
+	IncludeFailing bool
 }
 
 // Append appends what the tagged field holds.
@@ -57,6 +62,11 @@ func ForcedElectionOf(q *ElectLeadersRequest, body []byte) (f ForcedElection, ok
 		last = tag
 		if tag == UndecidedTag { // tags ascend: the rest was read before
 			f.Undecided = r.Int8()
+			r.CloseTag(rest)
+			continue
+		}
+		if tag == IncludeFailingTag {
+			f.IncludeFailing = r.Bool()
 			r.CloseTag(rest)
 			continue
 		}

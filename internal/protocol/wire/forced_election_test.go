@@ -9,13 +9,14 @@ import (
 // A forced election is read as another codec sends it; whatever is cut off or added is
 // none, and never another one.
 func TestForcedElection(t *testing.T) {
-	want := ForcedElection{Broker: 3, ValidateOnly: true, Reason: "two disks are lost"}
+	want := ForcedElection{Broker: 3, ValidateOnly: true, Reason: "two disks are lost", IncludeFailing: true}
 	o := kmsg.NewPtrElectLeadersRequest()
 	o.SetVersion(2)
 	o.ElectionType, o.Topics = ElectionForced, []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
 	none := o.AppendTo(nil)
 	o.UnknownTags.Set(ForcedElectionTag, want.Append(nil))
-	o.UnknownTags.Set(UndecidedTag+1, []byte("later"))
+	o.UnknownTags.Set(IncludeFailingTag, []byte{1})
+	o.UnknownTags.Set(IncludeFailingTag+1, []byte("later"))
 	body := o.AppendTo(nil)
 	q := NewElectLeadersRequest()
 	if err := q.Decode(body, 2); err != nil {

@@ -19,6 +19,8 @@ type Decision struct {
 	// Undecided is the outcome, commit or abort, for transactions whose markers may be among the lost records and
 	// are not in any index.
 	Undecided log.Outcome
+	// IncludeFailing also gives up evicted records whose objects cannot be read, but are neither missing nor corrupt.
+	IncludeFailing bool
 }
 
 // lossRecorder writes the offsets that an operator's decision drops to the loss ledger in the cluster metadata.

@@ -35,6 +35,9 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		case wire.UndecidedCommit:
 			decision.Undecided, detail = log.Commit, "undecided=commit "+detail
 		}
+		if f.IncludeFailing {
+			decision.IncludeFailing, detail = true, "include-failing "+detail
+		}
 		what, err := a.goOnInBothTiers(ctx, id, decision, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
