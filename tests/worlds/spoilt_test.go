@@ -10,16 +10,16 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
-	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/objects"
 )
 
 const (
@@ -27,6 +27,9 @@ const (
 	// namedWithin is the time within which damage must be reported. It covers the scrub interval, two scrubs, and
 	// an archive claim that an earlier fault may have made necessary.
 	namedWithin = time.Minute
+	// unreadableDelay is added for each object whose reads fail. A broker tries such an object for a minute before it
+	// counts as damaged, and the scrubbing broker, the controller and the leader may do so one after another.
+	unreadableDelay = 3 * time.Minute
 )
 
 // ReadDir lists a directory without the objects that a fault hides.
@@ -116,14 +119,19 @@ func (w *world) spoil(name, how string, dice *rand.Rand) (putBack func()) {
 	s.mu.Unlock()
 	switch w.note("the store %s %s", how, name); how {
 	case "cannot read":
-		return s.Inject(vfs.Fault{Op: vfs.OpRead, Path: name})
+		heal := s.Inject(vfs.Fault{Op: vfs.OpRead, Path: name})
+		s.unreadable.Add(1)
+		return func() {
+			heal()
+			s.unreadable.Add(-1)
+		}
 	case "hides":
 		s.list(name, false)
 		return func() { s.list(name, true) }
 	case "loses":
 		err = s.Remove(name)
 	case "empties":
-		err = vfs.WritePrivateFile(s.Mem, name, nil)
+		err = s.overwrite(name, nil)
 	default:
 		err = s.FlipBit(name, dice.Int64N(int64(len(content))))
 	}
@@ -132,14 +140,25 @@ func (w *world) spoil(name, how string, dice *rand.Rand) (putBack func()) {
 	}
 	return func() {
 		// The object's topic may have been purged.
-		if err := vfs.WritePrivateFile(s.Mem, name, content); !errors.Is(err, fs.ErrNotExist) {
+		if err := s.overwrite(name, content); !errors.Is(err, fs.ErrNotExist) {
 			w.must(err)
+		}
+	}
+}
+
+// overwrite replaces an object. It retries, because delayUploads makes renames fail for some seconds at any time, even
+// during a fault that runs alone.
+func (s *store) overwrite(name string, content []byte) error {
+	for began := time.Now(); ; <-time.After(100 * time.Millisecond) {
+		if err := vfs.WritePrivateFile(s.Mem, name, content); !errors.Is(err, syscall.EIO) || time.Since(began) > namedWithin {
+			return err
 		}
 	}
 }
 
 // awaitArchive retries `holds` until it succeeds. Unlike insist, its time limit also runs during a fault.
 func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, holds command) {
+	limit := namedWithin + time.Duration(w.store.unreadable.Load())*unreadableDelay
 	for ; ; <-time.After(time.Second) {
 		ctx, cancel := context.WithTimeout(context.Background(), namedWithin)
 		err := w.main.runOnce(ctx, dice, holds)
@@ -147,8 +166,8 @@ func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, hold
 		if err == nil {
 			return
 		}
-		if w.note("not yet: %s: %v", what, err); time.Since(since) > namedWithin {
-			w.fail("not within %v: %s: %v", namedWithin, what, err)
+		if w.note("not yet: %s: %v", what, err); time.Since(since) > limit {
+			w.fail("not within %v: %s: %v", limit, what, err)
 		}
 	}
 }
@@ -168,10 +187,21 @@ func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
 // pointsTried limits how many restore points are read, which bounds the run time of a world with a long history.
 const pointsTried = 6
 
+// withoutRetries is a store in which an object counts as damaged after one failed read, so that a check sees the
+// store of one moment.
+type withoutRetries struct{ objects.Store }
+
+func (s withoutRetries) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	content, err := s.Store.Get(ctx, name, from, most)
+	if objects.CauseOf(err) == objects.Failed {
+		err = objects.Errorf(objects.Failing, "%v", err)
+	}
+	return content, err
+}
+
 func (w *world) readAlone(ctx context.Context, point string) error {
-	objects, err := archivestore.OpenStore(config.Store{Directory: storeDir}, env.Env{FS: w.store.Mem, Clock: clock.Real{}})
-	w.must(err)
-	reader := archivestore.Reader{Store: objects, Clock: clock.Real{}}
+	store := objects.NewGuard(objects.Directory{FS: w.store.Mem, Root: storeDir}, clock.Real{})
+	reader := archivestore.Reader{Store: withoutRetries{store}, Clock: clock.Real{}}
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		a := reader.Handle(ctx, call, "")
 		switch call.Position = a.Verified.Next; {

@@ -27,7 +27,9 @@ type store struct {
 	delay   atomic.Int64 // added to each file open or create
 	// stalledUntil is the time in Unix nanoseconds until which each file open or create waits.
 	stalledUntil atomic.Int64
-	claiming     sync.Mutex
+	// unreadable counts the objects whose reads a fault makes fail at present.
+	unreadable atomic.Int64
+	claiming   sync.Mutex
 
 	mu     sync.Mutex
 	clones []cloneLife
