@@ -65,7 +65,7 @@ func (c NoteEvictedDamage) decide(d *decision) (Reply, error) {
 	}
 	topic := d.image.TopicByID(c.ID.TopicID).PlainName()
 	loss := meta.Incident{Number: d.image.LastIncident() + 1, Cause: meta.EvictedRecordsLost, Partitions: 1,
-		Attribution: meta.Attribution{At: d.in.Now, Reason: "objects of the archive with evicted records are missing, corrupt or unreadable"}}
+		Attribution: meta.Attribution{At: d.in.Now, Reason: "objects of the archive with evicted records cannot be read"}}
 	for _, x := range c.Lost {
 		f := newDamagedObject(a, m, x)
 		if old := d.image.DamagedObject(x.DamageKey); old != nil {

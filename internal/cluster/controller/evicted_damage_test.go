@@ -116,3 +116,15 @@ func TestEvictedDamage_ADistrustedManifestKeepsItsHistory(t *testing.T) {
 		t.Error("the repaired manifest is refused")
 	}
 }
+
+func TestEvictedDamage_ADecisionThatTheLeaderDeclinesIsWithdrawn(t *testing.T) {
+	w := newEvictedWorld(t)
+	f := w.lose("a", 1)
+	w.mustDo(controller.GiveUpEvicted{Claim: firstClaim, ID: w.id, Reason: "gone"})
+	f.Cause = "failing"
+	w.mustDo(w.lostReport(f))
+	w.offers(func(*meta.Manifest) {})
+	if w.wantLost(1, 1); w.lostObjects()[0].IsGivenUp() || w.lostObjects()[0].Cause != "failing" {
+		t.Errorf("lost: %+v", w.lostObjects())
+	}
+}
