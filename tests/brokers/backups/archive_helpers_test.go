@@ -50,7 +50,14 @@ func setForAll(v fixture.ArchiveCluster, key, value string) {
 func damageOf(v fixture.ArchiveCluster, point string) (notes []archivecall.PartitionError) {
 	v.T.Helper()
 	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
-		x := v.Call(call).Verified
+		answer, err := v.Try(call)
+		if call.Ticket = answer.Ticket; call.Ticket != (archivecall.Ticket{}) { // The broker is still reading.
+			continue
+		}
+		if err != nil {
+			v.T.Fatal(err)
+		}
+		x := answer.Verified
 		if notes, call.Position = append(notes, x.Damaged...), x.Next; x.Done {
 			return notes
 		}

@@ -367,7 +367,7 @@ func TestArchive_ARestoreKeepsItsPoint(t *testing.T) {
 		heal := v.Store.Inject(vfs.Fault{Op: vfs.OpRead, Path: chunk})
 		number := v.BeginRestore(fixture.RestoreAs("orders", "copy", point.Point))
 		setForAll(v, config.ArchiveHistoryKey, "0")
-		<-time.After(time.Minute)
+		<-time.After(2 * time.Minute)
 		heal()
 		if r := v.AwaitRestore(number); r.Phase != "restored" || !slices.Equal(v.Records("copy"), want) {
 			t.Fatalf("%+v has %q", r, v.Records("copy"))

@@ -292,7 +292,7 @@ func TestSound_AnOutageOrARevokedKeyIsNoDamage(t *testing.T) {
 				v := fixture.StartArchiveCluster(t, 1, config.ArchiveScrubKey, "5000")
 				backUpThreeChunks(v)
 				v.Store.Inject(fault)
-				for range 90 {
+				for range 150 {
 					if <-time.After(time.Second); v.ReadBack().DamageCount > 0 {
 						t.Fatal(v.ReadBack().Damage)
 					}

@@ -78,12 +78,21 @@ func forceElection(t *testing.T, c *kgo.Client, topic string, e wire.ForcedElect
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, 10_000
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, e.Append(nil))
+	if e.IncludeFailing {
+		q.UnknownTags.Set(wire.IncludeFailingTag, []byte{1})
+	}
 	reply, err := c.Broker(int(e.Broker)).Request(context.Background(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
 	p := reply.(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0]
 	return fmt.Sprintf("%d %s", p.ErrorCode, *p.ErrorMessage)
+}
+
+// RecoverFailing is like RecoverTopic with --include-failing.
+func RecoverFailing(t *testing.T, c *kgo.Client, topic string, leader int32) string {
+	t.Helper()
+	return forceElection(t, c, topic, wire.ForcedElection{Broker: leader, Reason: "gone", IncludeFailing: true})
 }
 
 // RecoverOrders is like RecoverTopic for the topic "orders", but changes nothing unless `do` is true.
