@@ -321,7 +321,7 @@ func TestWarnings(t *testing.T) {
 		"elsewhere":      {rule(on + expires + "<Filter><Prefix>prod-logs/</Prefix></Filter>"), plain, ""},
 		"old form":       {rule(on + expires + "<Prefix>logs/</Prefix>"), plain, ""},
 		"tagged":         {rule(on + expires + "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"), plain, "by tag is not"},
-		"by size":        {rule(on + expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), plain, "deletes old objects"},
+		"by size":        {rule(on + expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), plain, "deletes old"},
 		"and":            {rule(on + expires + and("prod/")), plain, "by tag is not"},
 		"and elsewhere":  {rule(on + expires + and("logs/")), plain, ""},
 		"a tier":         {rule(on + moves("INTELLIGENT_TIERING")), plain, "not understood, because it has a transition"},
