@@ -74,6 +74,8 @@ var storeTable = []Key{
 			"For Azure, environment means workload identity. With settings, no metadata address is ever asked."},
 }
 
+const uploadRateKey = "remote.log.manager.copy.max.bytes.per.second"
+
 var archiveTable = []Key{
 	{Name: ArchiveIntervalKey, Type: Long, Default: "900000", Rule: between(1000, 86_400_000), Importance: Medium, Dynamic: true,
 		Doc: "How often a restore point is made. The value on the controller applies."},
@@ -81,11 +83,13 @@ var archiveTable = []Key{
 		Doc: "How long a restore point is kept after the next verified restore point was stored, for the whole cluster. " +
 			"Deleted records stay in the store so long."},
 	{Name: ArchiveReadBytesKey, Type: Long, Default: "67108864", Rule: between(65_536, 1<<40), Importance: Medium, Dynamic: true,
-		Doc: "The most bytes per second that each broker reads from the store to verify and scrub backups."},
+		Doc: "The most bytes per second that each broker reads from the store to verify and scrub backups. If unset, " +
+			"verification exceeds the default while it has a backlog."},
 	{Name: ArchiveReadRequestsKey, Type: Long, Default: "100", Rule: between(1, 100_000), Importance: Low, Dynamic: true,
-		Doc: "The most requests per second that each broker sends to the store to verify and scrub backups."},
+		Doc: "The most requests per second that each broker sends to the store to verify and scrub backups. If unset, " +
+			"verification exceeds the default while it has a backlog."},
 	{Name: ArchiveScrubKey, Type: Long, Default: "604800000", Rule: between(1000, 31_536_000_000), Importance: Medium, Dynamic: true,
-		Doc: "How often all objects of the kept restore points are read again. The value on the controller applies."},
+		Doc: "How often all objects of the kept restore points are downloaded and checked again. The value on the controller applies."},
 	{Name: ArchiveSettleKey, Type: Long, Default: "120000", Rule: between(0, 3_600_000), Importance: Low, Dynamic: true,
 		Doc: "How old a restore point must be before it is read back, in a cluster with tiered topics. The wait lets a store that does " +
 			"not sync write its cache to disk before records leave the brokers' disks. The value on the controller applies."},
@@ -99,6 +103,10 @@ type Archive struct {
 	// ReadBytes and ReadRequests limit how many bytes and requests per second one broker may use to verify and
 	// scrub backups.
 	ReadBytes, ReadRequests int64
+	// IsReadBytesSet and IsReadRequestsSet are true if the operator has set the limit. A backlog may exceed a default.
+	IsReadBytesSet, IsReadRequestsSet bool
+	// UploadBytes limits the bytes per second that one broker uploads. Below 1, there is no limit.
+	UploadBytes int64
 
 	stores map[string]Store
 }
@@ -236,7 +244,9 @@ func storeRow(key string) (name string, _ Key, ok bool) {
 func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 	b.Archive = Archive{Interval: millis(v[ArchiveIntervalKey].Int), History: millis(v[ArchiveHistoryKey].Int), stores: map[string]Store{},
 		ScrubInterval: millis(v[ArchiveScrubKey].Int), ReadBytes: v[ArchiveReadBytesKey].Int, ReadRequests: v[ArchiveReadRequestsKey].Int,
-		Settle: millis(v[ArchiveSettleKey].Int)}
+		Settle: millis(v[ArchiveSettleKey].Int), UploadBytes: v[uploadRateKey].Int}
+	_, _, b.Archive.IsReadBytesSet = b.layers.lookup(ArchiveReadBytesKey)
+	_, _, b.Archive.IsReadRequestsSet = b.layers.lookup(ArchiveReadRequestsKey)
 	prefixes := map[string]string{}
 	if strings.TrimSpace(b.layers.static[ArchiveURLKey]) != "" {
 		prefixes[""] = archivePrefix

@@ -205,6 +205,8 @@ var brokerClusterTable = []Key{
 		Doc: "Bytes per second that this broker sends to replicas that are not in sync, in total for the partitions in leader.replication.throttled.replicas."},
 	{Name: "follower.replication.throttled.rate", Type: Long, Default: maxLong, Rule: atLeast(0), Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that replicas on this broker copy while they are not in sync, in total for the partitions in follower.replication.throttled.replicas."},
+	{Name: uploadRateKey, Type: Long, Default: maxLong, Importance: Medium, Dynamic: true,
+		Doc: "Bytes per second that this broker uploads to the store, for tiered topics and backups together; below 1, no limit."},
 	{Name: "remote.log.manager.fetch.max.bytes.per.second", Type: Long, Default: maxLong, Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that this broker downloads from the store for readers of evicted records, in total; below 1, no limit."},
 	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "250", Rule: between(10, 60_000), Importance: Low,

@@ -121,6 +121,9 @@ func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	if r.ScrubAge != archivecall.Never {
 		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ScrubAge))
 	}
+	if r.ScrubTook > 0 {
+		p.Line("The last scrub took %s.", durationText(max(r.ScrubTook.Round(time.Second), time.Second)))
+	}
 	if r.ScrubPoint != "" {
 		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.ScrubPoint)
 	}
@@ -206,6 +209,10 @@ func writeTier(p *page, s archivecall.Status, wide bool) {
 	}
 	p.Line("Tiered: %s with %s in this archive; %s%s on the leaders' disks wait for eviction.", count(s.Tier.TopicCount, "topic"),
 		display.BytesText(s.Tier.StoredBytes), atLeast, display.BytesText(waiting))
+	if s.Reading != nil && s.Tier.ScrubTime > 0 {
+		p.Line("Each scrub downloads these topics in full, which takes at least %s. To scrub less often, raise %s.",
+			durationText(s.Tier.ScrubTime), config.ArchiveScrubKey)
+	}
 	var rows [][]any
 	for _, t := range s.Tier.Topics {
 		name := display.Clean(t.Topic)

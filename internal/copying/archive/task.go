@@ -101,6 +101,9 @@ const (
 	// chunksAtOnce is the usual maximum number of chunks in one upload. It limits the work that is lost when the
 	// leader changes.
 	chunksAtOnce = 8
+	// tieredChunksAtOnce replaces chunksAtOnce for a tiered partition, whose uploads must keep up with its producers. The
+	// pause between two uploads would otherwise limit the rate.
+	tieredChunksAtOnce = 32
 	// replaceEvery is one week in milliseconds. A compacted partition is uploaded again in full after this time,
 	// because a value that compaction has removed would otherwise stay in the store forever.
 	replaceEvery = 7 * 24 * 3600 * 1000
@@ -119,7 +122,10 @@ func NextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now ka
 
 func nextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now kafka.Timestamp) Task {
 	t := Task{Action: Replace, Start: l.Start, From: l.Start, Until: l.Stable, Chunks: chunksAtOnce, Log: l}
-	full := int(min(l.Backlog(m)/ChunkBytes, chunksAtOnce))
+	if l.Tiered {
+		t.Chunks = tieredChunksAtOnce
+	}
+	full := int(min(l.Backlog(m)/ChunkBytes, int64(t.Chunks)))
 	switch {
 	case l.Excluded && m != nil && m.State != meta.Excluded:
 		return Task{Action: Exclude, Log: l}

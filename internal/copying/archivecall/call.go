@@ -63,7 +63,7 @@ const (
 	// reply has Checks.
 	CheckLocal Kind = "check-here"
 	// ReadBack makes a broker read and verify objects. It uses Choice with the newest restore point, Tasks and
-	// NextRestore. The reply has Outcomes.
+	// NextRestore, and optionally Speedup. The reply has Outcomes.
 	ReadBack   Kind = "read-here"
 	Compare    Kind = "compare"    // Compare makes a leader compare Samples with its logs. The reply has Compared.
 	PointLocal Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
@@ -124,6 +124,8 @@ type Call struct {
 	// NextRestore is the number of the first restore that the sender does not know of. The read-back tasks pause
 	// when that restore begins. With 0 they never pause.
 	NextRestore int64 `json:"next_restore,omitzero"`
+	// Speedup is the factor by which the read-back tasks may exceed the default rate limits. 0 means 1.
+	Speedup int `json:"speedup,omitzero"`
 
 	Throttling    ThrottleChange `json:"throttling,omitzero"`
 	HistoryChange HistoryChange  `json:"shorter,omitzero"`

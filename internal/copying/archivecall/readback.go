@@ -98,11 +98,16 @@ type ReadBackStatus struct {
 	NextPercent int    `json:"next_percent,omitzero"`
 	// Settle is how old a restore point must be before it is read back. It is 0 without tiered partitions.
 	Settle time.Duration `json:"settle_ns,omitzero"`
+	// Waited is the time since the oldest unread restore point was stored, or 0. Points that are older than one that was
+	// read back do not count.
+	Waited time.Duration `json:"waited_ns,omitzero"`
 
 	// ScrubAge is an upper bound on the time since any verified object was last read. It is Never before the first
 	// read-back.
 	ScrubAge      time.Duration `json:"proven_age_ns"`
 	ScrubInterval time.Duration `json:"scrub_interval_ns"`
+	// ScrubTook is the duration of the last complete scrub, or 0 if there was none.
+	ScrubTook time.Duration `json:"scrub_took_ns,omitzero"`
 	// ScrubPoint is the restore point that the scrub (the periodic re-read of all objects) has reached. It is empty
 	// if no scrub is running.
 	ScrubPoint string `json:"scrubs,omitzero"`

@@ -62,6 +62,8 @@ type TierWork struct {
 	Stuck      []PartitionError `json:"stuck,omitzero"`
 	StuckCount int              `json:"stuck_count,omitzero"`
 	StuckFor   time.Duration    `json:"stuck_ns,omitzero"`
+	// BacklogGrowsFor is how long the broker's uploads have been falling behind, or 0.
+	BacklogGrowsFor time.Duration `json:"backlog_grows_ns,omitzero"`
 	// FullIn estimates when the broker will refuse writes for lack of disk space. It is 0 if the free space does not fall.
 	FullIn time.Duration `json:"full_in_ns,omitzero"`
 	// FailedReads lists the FailedReadCount partitions in which a read of evicted records has just failed.

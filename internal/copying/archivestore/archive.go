@@ -192,7 +192,7 @@ func (a Archive) readPage(ctx context.Context, dir string, e archive.Entry, star
 }
 
 // listedNames returns the object names of a manifest and of all pages and chunks that the manifest lists.
-func (a Archive) listedNames(ctx context.Context, dir string, manifest archive.Object) (map[string]bool, error) {
+func (a Archive) listedNames(ctx context.Context, dir string, manifest archive.Object, cache Pages) (map[string]bool, error) {
 	names := map[string]bool{}
 	if manifest.Name == "" {
 		return names, nil
@@ -201,16 +201,14 @@ func (a Archive) listedNames(ctx context.Context, dir string, manifest archive.O
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Concat(l.Pages, l.Chunks, []archive.Entry{{Object: manifest}})
-	for _, e := range l.Pages {
-		page, err := a.readPage(ctx, dir, e, l.Start)
-		if err != nil {
-			return nil, err
+	add := func(entries []archive.Entry, err error) error {
+		for _, e := range entries {
+			names[e.Name] = true
 		}
-		all = append(all, page.Chunks...)
+		return err
 	}
-	for _, e := range all {
-		names[e.Name] = true
+	if err := a.eachPage(ctx, dir, l, cache, add); err != nil {
+		return nil, err
 	}
-	return names, nil
+	return names, add(slices.Concat(l.Pages, l.Chunks, []archive.Entry{{Object: manifest}}), nil)
 }

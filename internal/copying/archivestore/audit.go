@@ -3,7 +3,6 @@ package archivestore
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
@@ -11,8 +10,8 @@ import (
 )
 
 // Audit returns the objects of a manifest that are missing or damaged. Chunks are checked only for their presence
-// and size.
-func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Damage, error) {
+// and size. The manifest's pages are added to `pages`, which may be nil.
+func (a Archive) Audit(ctx context.Context, m *meta.Manifest, pages Pages) ([]archivecall.Damage, error) {
 	r, o := manifestReader{a: a, dir: archive.Dir(m.ID)}, archive.ObjectOf(m)
 	if o.Name == "" {
 		return nil, nil
@@ -22,15 +21,6 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 		err = r.recordDamage(err)
 		return r.Damaged, err
 	}
-	chunks := slices.Clone(l.Chunks)
-	for _, e := range l.Pages {
-		page, err := a.readPage(ctx, r.dir, e, l.Start)
-		if err == nil {
-			chunks = append(chunks, page.Chunks...)
-		} else if err = r.recordDamage(err); err != nil {
-			return nil, err
-		}
-	}
 	listed, err := a.Store.List(ctx, a.path(r.dir))
 	if err != nil {
 		return nil, err
@@ -39,16 +29,25 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 	for _, e := range listed {
 		sizes[e.Name] = e.Size
 	}
-	for _, e := range chunks {
-		if sizes[e.Name] == int64(e.Size) {
-			continue
+	check := func(chunks []archive.Entry, err error) error {
+		if err != nil {
+			return r.recordDamage(err)
 		}
-		// The directory listing may be stale, so check the object itself.
-		if err := r.recordDamage(withEntry(e, a.checkSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil {
-			return nil, err
+		for _, e := range chunks {
+			if sizes[e.Name] == int64(e.Size) {
+				continue
+			}
+			// The directory listing may be stale, so check the object itself.
+			if err := r.recordDamage(withEntry(e, a.checkSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil {
+				return err
+			}
 		}
+		return nil
 	}
-	return r.Damaged, nil
+	if err = a.eachPage(ctx, r.dir, l, pages, check); err == nil {
+		err = check(l.Chunks, nil)
+	}
+	return r.Damaged, err
 }
 
 // checkSize returns an error unless the object has exactly `size` bytes. It reads only the last byte.

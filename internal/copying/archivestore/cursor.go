@@ -84,13 +84,11 @@ func (c *Cursor) blockWith(offset kafka.Offset) int {
 }
 
 // readOpened reads blocks from the chunk that open has just opened. `whole` is the chunk's content if open returned
-// it, and otherwise nil.
+// it, and otherwise nil. It does not change the cursor, so several calls may run at once.
 func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset, maxBytes int) (_ Piece, err error) {
 	name, first := c.dir+"/"+c.chunk.Name, c.blockWith(from)
-	at, next := c.blocks[first].Position, first+1
-	for next < len(c.blocks) && c.blocks[next].Position+c.blocks[next].Size-at <= maxBytes {
-		next++
-	}
+	at := c.blocks[first].Position
+	next, end := c.pieceEnd(first, maxBytes)
 	size := c.blocks[next-1].Position + c.blocks[next-1].Size - at
 	content := whole[min(at, len(whole)):min(at+size, len(whole))]
 	if whole == nil {
@@ -98,15 +96,21 @@ func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset
 			return Piece{}, err
 		}
 	}
-	end := c.chunk.To
-	if next < len(c.blocks) {
-		end = c.blocks[next].From
-	}
 	piece, err := pieceOf(content, c.blocks[first:next], from, end)
 	if err != nil {
 		return Piece{}, c.a.corruptError(name, err)
 	}
 	return piece, nil
+}
+
+// pieceEnd returns the block and the offset that follow a piece of about `maxBytes`, which begins with the block `first`.
+func (c *Cursor) pieceEnd(first, maxBytes int) (next int, end kafka.Offset) {
+	for next = first + 1; next < len(c.blocks); next++ {
+		if b := c.blocks[next]; b.Position+b.Size-c.blocks[first].Position > maxBytes {
+			return next, b.From
+		}
+	}
+	return next, c.chunk.To
 }
 
 // find returns the manifest entry of the chunk that contains `offset`. For a hole in a rebuilt list, it returns

@@ -22,6 +22,7 @@
 //	damage.go           errors that identify a damaged object
 //	check.go            checking that a store works, and that all brokers use the same store
 //	upload.go           uploading a leader's chunks and manifest
+//	upload_chunks.go    storing several chunks at a time, in bounded memory
 //	upload_tier.go      the ages in a manifest, and keeping the entries of evicted records
 //	repair.go           uploading damaged chunks and pages again
 //	repair_evicted.go   repairing objects whose records have left the disks
@@ -43,6 +44,7 @@
 //	verify.go           reading a whole restore point, for `archive verify`
 //	readback.go         reading back new objects, for the controller
 //	audit.go            checking that objects exist with the right sizes
+//	pages.go            reading the pages of a manifest once, and several at a time
 //	trace.go            finding the restore points that list a damaged object
 //	point_health.go     the verification state of a restore point
 //	orphans.go          objects left by failed uploads

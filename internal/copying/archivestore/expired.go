@@ -80,7 +80,7 @@ func blameExpiry(id meta.PointID, notes []archivecall.PartitionError) {
 func (c *ChosenPoint) HasObjectsOf(ctx context.Context, t *archive.Topic) (bool, error) {
 	err := inParallel(len(t.Partitions), func(i int) error {
 		dir := archive.Dir(partitionOf(t, i))
-		needed, err := c.Archive.listedNames(ctx, dir, t.Partitions[i].Manifest)
+		needed, err := c.Archive.listedNames(ctx, dir, t.Partitions[i].Manifest, nil)
 		if err != nil {
 			return err
 		}

@@ -1,9 +1,11 @@
 package archivestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
@@ -16,12 +18,15 @@ import (
 const pieceBytes = 4 << 20
 
 // ReadBack reads the objects of each task and verifies every checksum, for as long as `mayContinue` returns true. A
-// task that is started always makes some progress before it pauses.
-func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, mayContinue func() bool) []archivecall.ReadResult {
-	outcomes := make([]archivecall.ReadResult, len(tasks))
+// task that is started always makes some progress before it pauses. Pieces of up to `bytesAtOnce` in total are downloaded
+// at a time, from one partition or from many, but at least one piece.
+func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, bytesAtOnce int,
+	mayContinue func() bool) []archivecall.ReadResult {
+	readers, pieces := make([]*manifestReader, len(tasks)), newCallGroup(max(bytesAtOnce/pieceBytes, 1))
 	_ = inParallel(len(tasks), func(i int) error { // Errors are returned per task, in its result.
 		task := tasks[i]
-		r := manifestReader{a: a, dir: archive.Dir(task.ID), knownDamaged: slices.Clone(task.KnownDamaged), mayContinue: mayContinue}
+		r := &manifestReader{a: a, dir: archive.Dir(task.ID), knownDamaged: slices.Clone(task.KnownDamaged), mayContinue: mayContinue,
+			pieces: pieces}
 		r.Next, r.tier = task.From, task.Tier
 		if task.Baseline.Name != "" && !slices.Contains(task.KnownDamaged, task.Baseline.Name) {
 			r.baseline = &manifestLookup{a: a, dir: r.dir, object: task.Baseline}
@@ -29,9 +34,14 @@ func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, may
 		if i == 0 || mayContinue() {
 			r.end(r.manifest(ctx, task.Manifest))
 		}
-		outcomes[i] = r.ReadResult
+		readers[i], r.baseline = r, nil // A manifest can take megabytes.
 		return nil
 	})
+	pieces.wait()
+	outcomes := make([]archivecall.ReadResult, len(tasks))
+	for i, r := range readers {
+		outcomes[i] = r.result()
+	}
 	return outcomes
 }
 
@@ -43,7 +53,44 @@ type manifestReader struct {
 	knownDamaged []string
 	mayContinue  func() bool
 	tier         archivecall.TierRead
+	pieces       *callGroup
+	hasPieces    bool // hasPieces is true once the download of a piece has begun.
+	// ReadResult counts a piece as read once its download has begun. Only `result` returns what was verified.
 	archivecall.ReadResult
+
+	mu     sync.Mutex
+	failed []failedPiece
+}
+
+// failedPiece is a part of a chunk that could not be verified. It begins at the offset `from`.
+type failedPiece struct {
+	from kafka.Offset
+	err  error
+}
+
+// result returns the outcome of the task, after all downloads have ended. The task continues behind a damaged chunk,
+// but at the first piece that has failed for another reason.
+func (r *manifestReader) result() archivecall.ReadResult {
+	slices.SortFunc(r.failed, func(x, y failedPiece) int { return cmp.Compare(x.from, y.from) })
+	var damagedTo kafka.Offset
+	for _, f := range r.failed {
+		switch d, isDamage := DamageOf(f.err); {
+		case f.from < damagedTo:
+		case isDamage:
+			r.Damaged, r.Next, damagedTo = append(r.Damaged, d), max(r.Next, d.Entry.To), d.Entry.To
+		default:
+			r.Next, r.Done, r.Declined, r.Error = f.from, false, false, objects.ErrorOf(f.err)
+			return r.ReadResult
+		}
+	}
+	return r.ReadResult
+}
+
+// mustPause reports whether the time is over, or the task will have to return to a piece that has failed.
+func (r *manifestReader) mustPause() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.failed, func(f failedPiece) bool { return !IsDamage(f.err) }) || !r.mayContinue()
 }
 
 var errPaused = errors.New("its time is over")
@@ -91,7 +138,7 @@ func (r *manifestReader) entries(ctx context.Context, all []archive.Entry, start
 		if err != nil {
 			return err
 		}
-		if r.Next = e.To; !wasRead && e.To < all[len(all)-1].To && !r.mayContinue() {
+		if r.Next = e.To; !wasRead && e.To < all[len(all)-1].To && r.mustPause() {
 			return errPaused
 		}
 	}
@@ -123,15 +170,44 @@ func (r *manifestReader) entry(ctx context.Context, e archive.Entry, start kafka
 		}
 		return r.entries(ctx, page.Chunks, start)
 	}
-	for cursor := (&Cursor{a: r.a, dir: r.dir}); ; {
-		piece, err := cursor.readChunk(ctx, e, max(r.Next, e.From), pieceBytes)
-		if err != nil || piece.End == e.To {
-			return withEntry(e, err)
+	return r.chunk(ctx, e)
+}
+
+// chunk reads the footer of a chunk, and starts the downloads of its pieces.
+func (r *manifestReader) chunk(ctx context.Context, e archive.Entry) error {
+	cursor := &Cursor{a: r.a, dir: r.dir}
+	whole, err := cursor.open(ctx, r.dir+"/"+e.Name, e)
+	if err == nil && whole != nil {
+		_, err = cursor.readOpened(ctx, whole, max(r.Next, e.From), len(whole))
+	}
+	if err != nil || whole != nil {
+		return withEntry(e, err)
+	}
+	for r.Next < e.To {
+		from := max(r.Next, e.From)
+		download := func() {
+			if _, err := cursor.readOpened(ctx, nil, from, pieceBytes); err != nil {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				r.failed = append(r.failed, failedPiece{from, withEntry(e, err)})
+			}
 		}
-		if r.Next = piece.End; !r.mayContinue() {
+		if !r.pieces.startIf(func() bool { return !r.hasPieces || !r.mustPause() }, download) {
 			return errPaused
 		}
+		r.hasPieces = true
+		_, r.Next = cursor.pieceEnd(cursor.blockWith(from), pieceBytes)
 	}
+	return nil
+}
+
+// verifyChunk reads a whole chunk, one piece at a time.
+func (a Archive) verifyChunk(ctx context.Context, dir string, e archive.Entry) (err error) {
+	cursor := &Cursor{a: a, dir: dir}
+	for piece := (Piece{End: e.From}); err == nil && piece.End < e.To; {
+		piece, err = cursor.readChunk(ctx, e, piece.End, pieceBytes)
+	}
+	return err
 }
 
 // EntryOf rebuilds the manifest entry of a damaged object from its metadata record.
@@ -149,8 +225,7 @@ func (a Archive) ReadableAgain(ctx context.Context, damaged []*meta.DamagedObjec
 		case f.IsPoint():
 			_, errs[i] = a.Point(ctx, f.In)
 		case f.IsChunk():
-			r := manifestReader{a: a, dir: archive.Dir(f.ID), mayContinue: func() bool { return true }}
-			errs[i] = r.entry(ctx, EntryOf(f), f.From)
+			errs[i] = a.verifyChunk(ctx, archive.Dir(f.ID), EntryOf(f))
 		default:
 			_, errs[i] = a.readManifest(ctx, archive.Dir(f.ID), EntryOf(f).Object)
 		}

@@ -222,7 +222,7 @@ func TestReadBack_ReadsEachChunkOnceInEitherDirection(t *testing.T) {
 			for _, part := range l.parts {
 				job := archivecall.ReadTask{ID: l.id, Manifest: part.Manifest, Baseline: beside}
 				for o := (archivecall.ReadResult{}); !o.Done; job.From = o.Next {
-					if o = l.ReadBack(ctx, []archivecall.ReadTask{job}, func() bool { return l.dice.IntN(2) == 0 })[0]; o.Error != nil {
+					if o = l.ReadBack(ctx, []archivecall.ReadTask{job}, 0, func() bool { return l.dice.IntN(2) == 0 })[0]; o.Error != nil {
 						t.Fatal(o.Error)
 					}
 				}

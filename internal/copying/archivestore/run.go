@@ -1,13 +1,21 @@
 package archivestore
 
-import "golang.org/x/sync/errgroup"
+import (
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+)
 
 // readsAtOnce is the number of parallel store requests. Parallelism hides the latency of S3, about 30 ms per
 // request.
 const readsAtOnce = 8
 
-// inParallel calls `do` for 0 to n-1, with up to readsAtOnce calls at a time, and returns the first error.
+// inParallel calls `do` for 0 to n-1, with up to readsAtOnce calls at a time, and returns the first error. A single
+// call runs in the caller's goroutine.
 func inParallel(n int, do func(i int) error) error {
+	if n == 1 {
+		return do(0)
+	}
 	var group errgroup.Group
 	group.SetLimit(readsAtOnce)
 	for i := range n {
@@ -15,3 +23,31 @@ func inParallel(n int, do func(i int) error) error {
 	}
 	return group.Wait()
 }
+
+// inBackground calls `do` in a new goroutine. The caller must wait for its result.
+func inBackground(do func()) { go do() }
+
+// callGroup runs a limited number of calls at a time. It is safe for concurrent use.
+type callGroup struct {
+	running chan struct{}
+	group   sync.WaitGroup
+}
+
+func newCallGroup(limit int) *callGroup { return &callGroup{running: make(chan struct{}, limit)} }
+
+// startIf waits until the group has room. If `isWanted` then returns true, it calls `do` in a new goroutine. It reports
+// whether it has done so.
+func (g *callGroup) startIf(isWanted func() bool, do func()) bool {
+	if g.running <- struct{}{}; !isWanted() {
+		<-g.running
+		return false
+	}
+	g.group.Go(func() {
+		do()
+		<-g.running
+	})
+	return true
+}
+
+// wait returns when all calls have ended.
+func (g *callGroup) wait() { g.group.Wait() }

@@ -124,7 +124,7 @@ func (s *syntheticStore) point(t *testing.T) {
 	damaged, err := s.CheckManifests(ctx, manifests)
 	must(t, err)
 	s.putPoint(t, newest)
-	for _, o := range s.ReadBack(ctx, jobs, func() bool { return true }) {
+	for _, o := range s.ReadBack(ctx, jobs, 0, func() bool { return true }) {
 		if !o.Done || len(o.Damaged)+len(damaged) > 0 {
 			t.Fatal(o, damaged)
 		}
@@ -146,7 +146,7 @@ func (s *syntheticStore) sweep(t *testing.T) {
 		Confirmed: confirmed}
 	s.each(func(id kafka.TopicIDPartition) {
 		present := &meta.Manifest{ID: id, Version: newest.Version, Random: 1, Size: newest.Manifest.Size, Sum: newest.Manifest.Sum}
-		if damaged, err := s.Audit(ctx, present); err != nil || len(damaged) > 0 {
+		if damaged, err := s.Audit(ctx, present, nil); err != nil || len(damaged) > 0 {
 			t.Fatal(damaged, err)
 		}
 		part, _ := kept.Partitions(id)

@@ -21,6 +21,8 @@ type Sweep struct {
 	Confirmed permit.Confirmed
 	// MayContinue is called before each batch of deletions, and an error from it stops the deletion. It may be nil.
 	MayContinue func() error
+	// Pages caches the pages of the partition that is swept next. It may be nil.
+	Pages Pages
 	// Deleted is the number of objects deleted so far.
 	Deleted int64
 }
@@ -78,7 +80,7 @@ func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest
 		if len(names) == 0 {
 			return nil
 		}
-		listed, err := s.listedNames(ctx, dir, p.Manifest)
+		listed, err := s.listedNames(ctx, dir, p.Manifest, s.Pages)
 		if err != nil {
 			return err
 		}

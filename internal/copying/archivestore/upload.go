@@ -35,24 +35,6 @@ func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) 
 	return l, true
 }
 
-// Buffers is a bounded pool of memory for large chunks, shared by all uploads of a broker. A sync.Pool is not used
-// because it would keep an extra buffer for each processor.
-type Buffers struct {
-	free chan *buffer // A nil element is a buffer not yet allocated.
-}
-
-// buffer is the memory for one chunk, and for the block that is being read from the log.
-type buffer struct{ chunk, block []byte }
-
-// NewBuffers returns a pool that allows `n` large chunks to be built at the same time.
-func NewBuffers(n int) *Buffers {
-	b := &Buffers{free: make(chan *buffer, n)}
-	for range n {
-		b.free <- nil
-	}
-	return b
-}
-
 // Replica is the part of *partition.Partition that an upload uses.
 type Replica interface {
 	Read(partition.ReadRequest) partition.ReadResult
@@ -70,14 +52,16 @@ type Upload struct {
 	Evicted      EvictedRepair
 	Rand         env.Rand
 	Buffers      *Buffers
+	// IsRetry is true if the last attempt to upload the partition has failed. Run sets it when the write of a chunk fails.
+	IsRetry bool
 	// ChunkBytes and PageChunks, if not zero, override the constants of the same names in package archive. Tests
 	// use them to get small objects.
 	ChunkBytes, PageChunks int
 
 	// Stored is the number of bytes written to the store.
 	Stored int64
-	// Names lists the objects that the upload has stored. Failed lists the objects whose write failed: they may
-	// exist in the store, but no manifest lists them.
+	// Names lists the objects that the upload has stored. Failed lists the objects whose write failed, and the
+	// chunks that were sent after such a chunk: they may exist in the store, but no manifest lists them.
 	Names, Failed []string
 
 	list           archive.ChunkList
@@ -90,6 +74,7 @@ type Upload struct {
 	oldestAge      kafka.Timestamp // oldestAge is the age of the first chunk in the first page, or 0 if it is not known.
 	scratch        []byte
 	large          *buffer
+	sending        []*chunkPut // sending has the chunks that were sent to the store and are not in `list` yet, oldest first.
 	// parts holds the nested uploads that replace damaged objects, keyed by the damaged object's name. Each nested
 	// upload must end exactly at its offset `limit`. For a normal upload, `limit` is 0.
 	parts map[string]*Upload
@@ -133,7 +118,7 @@ func (u *Upload) fill(ctx context.Context) error {
 	if _, isOfLog := errors.AsType[LogError](err); isOfLog && len(u.blocks) > 0 {
 		err = cmp.Or(u.putChunk(ctx), err)
 	}
-	return err
+	return cmp.Or(u.awaitChunks(ctx, 0), err)
 }
 
 func (u *Upload) isDone() bool { return u.end >= u.goal || u.limit > 0 && u.end == u.limit }
@@ -220,37 +205,6 @@ func (u *Upload) isFull() bool {
 	return len(u.copy.Batches) >= cmp.Or(u.ChunkBytes, archive.ChunkBytes) || len(u.blocks) == archive.BlocksMax
 }
 
-// takeLarge takes a large buffer from the shared pool, but only once the chunk is about to outgrow one block.
-// Uploads of many small partitions therefore need little memory.
-func (u *Upload) takeLarge(ctx context.Context) error {
-	if u.large != nil || len(u.copy.Batches) < archive.BlockBytes/2 && u.Task.Log.Backlog(u.Previous) < archive.BlockBytes {
-		return nil
-	}
-	select {
-	case u.large = <-u.Buffers.free:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	if u.large == nil {
-		u.large = &buffer{make([]byte, 0, archive.ChunkBytes+archive.BlockBytes*9/8), make([]byte, 0, archive.BlockBytes)}
-	}
-	u.copy.Batches, u.scratch = append(u.large.chunk, u.copy.Batches...), u.large.block
-	return nil
-}
-
-// releaseBuffer returns the large buffer to the pool and drops buffered records, so that an upload holds no record
-// memory while it waits for its next Run.
-func (u *Upload) releaseBuffer() {
-	switch {
-	case u.large == nil:
-	case len(u.copy.Batches) > 0: // A failed write may still be reading this buffer, so do not reuse it.
-		u.Buffers.free <- nil
-	default:
-		u.Buffers.free <- u.large
-	}
-	u.large, u.copy, u.blocks, u.scratch = nil, mirror.AppendBuffer{}, nil, nil
-}
-
 // readBlock reads one block of batches from the log, verifies and converts them as for a mirror topic, and appends
 // them to the current chunk.
 func (u *Upload) readBlock(ctx context.Context) error {
@@ -288,7 +242,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	}
 	u.addBlock(archive.BlockOf(u.copy.Batches, position, u.copy.Headers), result)
 	u.end = end
-	ahead := u.chunks
+	ahead := u.chunks + len(u.sending)
 	if u.isFull() {
 		ahead++
 	}
@@ -319,19 +273,6 @@ func (u *Upload) read() (f mirrorsource.Fetched, _ partition.ReadResult, err err
 		f.Aborted = append(f.Aborted, mirrorsource.Aborted(x))
 	}
 	return f, result, nil
-}
-
-func (u *Upload) putChunk(ctx context.Context) error {
-	content, e := archive.Seal(u.copy.Batches, u.blocks, u.end)
-	e.Name = u.name(archive.KindChunk)
-	u.dateChunk(&e)
-	if err := u.put(ctx, e.Name, content); err != nil {
-		return err
-	}
-	u.copy.Reset()
-	u.blocks, u.chunks, u.saved = u.blocks[:0], u.chunks+1, u.uploadProgress
-	u.list.Chunks = append(u.list.Chunks, e)
-	return u.putFullPage(ctx)
 }
 
 func (u *Upload) putFullPage(ctx context.Context) error {

@@ -127,7 +127,7 @@ func TestUpload_RequestsDoNotGrowWithTheHistory(t *testing.T) {
 		l.extend(4)
 		task := archivecall.ReadTask{ID: l.id, Manifest: archive.ObjectOf(l.m), Baseline: baseline,
 			Tier: archivecall.TierRead{Raises: true, Evictable: l.state.Evictable}}
-		if result := l.ReadBack(ctx, []archivecall.ReadTask{task}, func() bool { return true })[0]; !result.Done {
+		if result := l.ReadBack(ctx, []archivecall.ReadTask{task}, 0, func() bool { return true })[0]; !result.Done {
 			t.Fatalf("the read-back has ended with %+v", result)
 		}
 		for _, n := range l.store.reads {

@@ -5,38 +5,37 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 )
 
-// audit checks that the objects of the partitions' current manifests exist with the right sizes, and reports
+// audit checks that the objects of a partition's current manifest exist with the right sizes, and reports
 // damage. This finds objects deleted by a bucket lifecycle rule long before the scrub (the periodic full re-read)
 // would.
-func (p *auditPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
+func (p *auditPass) audit(ctx context.Context, id kafka.TopicIDPartition, pages archivestore.Pages) error {
 	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
 	if err != nil {
 		return err
 	}
-	for _, id := range ids {
-		image := p.s.o.Quorum.Image()
-		m := image.Manifest(id)
-		if m == nil || m.State != meta.Following {
-			continue
-		}
-		damaged, err := a.Audit(ctx, m)
-		if err != nil {
-			return err
-		}
-		var reports []controller.FoundDamage
-		for _, d := range damaged {
-			reports = append(reports, p.s.currentDamage(id, d))
-		}
-		if err := p.s.reportDamage(ctx, p.claim, reports...); err != nil {
-			return err
-		}
-		// At higher feature levels the metadata records the damage, and the status reports it from there.
-		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
-			p.failing = append(p.failing, PartitionError(image, id, &damaged[0].Why))
-		}
+	image := p.s.o.Quorum.Image()
+	m := image.Manifest(id)
+	if m == nil || m.State != meta.Following {
+		return nil
+	}
+	damaged, err := a.Audit(ctx, m, pages)
+	if err != nil {
+		return err
+	}
+	var reports []controller.FoundDamage
+	for _, d := range damaged {
+		reports = append(reports, p.s.currentDamage(id, d))
+	}
+	if err := p.s.reportDamage(ctx, p.claim, reports...); err != nil {
+		return err
+	}
+	// At higher feature levels the metadata records the damage, and the status reports it from there.
+	if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
+		p.failing = append(p.failing, PartitionError(image, id, &damaged[0].Why))
 	}
 	return nil
 }

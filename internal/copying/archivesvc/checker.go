@@ -68,6 +68,7 @@ type checkerState struct {
 	unconfirmed []int64
 	rounds      int
 	selectedAt  time.Time // selectedAt is when the read-back chose its current restore point.
+	busySince   time.Time // busySince is when the read-back last stopped being idle. It is zero while idle, and for the scrub.
 	yield       restoreYield
 
 	// rechecked is the damaged object that was retried last, and recheckAt is when the next retries are due.
@@ -103,7 +104,7 @@ func (c *checker) poll(ctx context.Context) {
 
 func (s *Service) newCheckerState(ctx context.Context, image *meta.Image) (*checkerState, error) {
 	of := image.Archive()
-	a, err := s.reader.archive(of.ID)
+	a, err := s.reader.archive(of.ID, 1)
 	if err != nil {
 		return nil, err
 	}

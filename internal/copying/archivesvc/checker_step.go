@@ -191,7 +191,10 @@ func (c *checkerState) dispatch(ctx context.Context, image *meta.Image, readers 
 	outcomes := make([]archivecall.ReadResult, len(w.plan.open))
 	inParallel(shares, func(to kafka.BrokerID, share []int) {
 		call := archivecall.Call{Kind: archivecall.ReadBack, Choice: archivecall.Choice{Archive: c.a.ID, Point: sentinel.String()},
-			NextRestore: nextRestore(image)}
+			Speedup: readSpeedup(c.busySince, c.s.now(), c.s.o.Broker.Settings().Archive.Interval)}
+		if w.yieldsToRestores(image) {
+			call.NextRestore = nextRestore(image)
+		}
 		for _, i := range share {
 			call.Tasks = append(call.Tasks, withKnownDamage(image, w.plan.open[i].ReadTask))
 		}

@@ -44,12 +44,16 @@ func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 func (c *checkerState) stepReadBack(ctx context.Context) (bool, error) {
 	c.selectReadBack(c.image())
 	if mayRead, err := c.mayReadBack(ctx); !mayRead {
+		c.busySince = time.Time{}
 		if c.s.checkers.isReadingBack.Swap(false) {
 			clock.Signal(c.s.checkers.readBackEnded)
 		}
 		return false, err
 	}
 	c.s.checkers.isReadingBack.Store(true)
+	if c.busySince.IsZero() {
+		c.busySince = c.s.now()
+	}
 	return c.advance(ctx, &c.readBack)
 }
 
@@ -257,7 +261,7 @@ func (c *checkerState) advance(ctx context.Context, w *walker) (bool, error) {
 		return true, c.planPoint(ctx, w)
 	case len(w.plan.open)+len(w.plan.waiting) == 0:
 		return true, c.finishPoint(ctx, w)
-	case !c.yield.mayRead(image, c.s.now(), c.s.o.Broker.Settings().Archive.Interval):
+	case w.yieldsToRestores(image) && !c.yield.mayRead(image, c.s.now(), c.s.o.Broker.Settings().Archive.Interval):
 		return false, nil
 	}
 	if err := c.round(ctx, image, w); err != nil || c.s.now().Sub(w.checkpointAt) < checkpointEvery {

@@ -48,7 +48,9 @@
 //	checker_tier.go       the second broker of a read-back, and what a read-back lets tiered partitions evict
 //	tier_end.go           a leader ends the tiering of a partition
 //	reader.go             a broker reads objects back, within its rate limits
-//	yield.go              pausing the read-back while restores run
+//	rate_limit.go         the rate limits of uploads and reads
+//	backlog.go            speeding up a long read-back, and noticing that uploads fall behind
+//	yield.go              pausing reads while restores run
 //	audit.go              a leader compares its manifests with a directory listing
 //	evicted_damage.go     damaged objects whose records have left the disks
 //	damage.go             recording damaged objects in the metadata

@@ -26,12 +26,17 @@ func readBackStatus(image *meta.Image, settings *config.Broker, now kafka.Timest
 	scrub, verification, verified := image.Walk(meta.Scrub), image.Verification(), &meta.Point{}
 	r := &archivecall.ReadBackStatus{ScrubInterval: settings.Archive.ScrubInterval, Settle: settleWait(image, settings)}
 	r.ScrubAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
+	r.ScrubTook = time.Duration(max(0, scrub.Ended-scrub.Proven)) * time.Millisecond
 	for p := range image.PointsFrom(0) {
+		if p.Read != 0 {
+			r.Waited = 0
+		}
 		switch {
 		case p.Stored == 0:
 		case verification.IsDamaged(p):
 			r.DamagedPoints++
 		case p.Read == 0:
+			r.Waited = max(r.Waited, age(p.Stored))
 			if r.Unread++; r.NextPercent == 0 {
 				r.Next, r.NextPercent = p.ID.String(), archivestore.PercentRead(image, p.ID)
 			}

@@ -3,7 +3,6 @@ package archivesvc
 import (
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +18,9 @@ const (
 	// readBackWait is how long a ReadBack call waits for its reads before it replies that the controller must ask
 	// again. The short wait lets the controller notice a dead broker quickly.
 	readBackWait = 4 * time.Second
+	// readBackBytes is the most that one ReadBack call downloads at a time. With 30 ms for each request and 85 MB/s for
+	// each connection, that allows over 500 MB/s.
+	readBackBytes = 48 << 20
 )
 
 var errYielded = errors.New("a restore has begun")
@@ -28,17 +30,20 @@ var errYielded = errors.New("a restore has begun")
 type throttledReader struct {
 	s *Service
 	// bytes and requests are totals since the broker started.
-	bytes, requests atomic.Int64
+	bytes, requests         atomic.Int64
+	byteLimit, requestLimit *rateLimit
+}
 
-	mu sync.Mutex
-	// bytesUntil and requestsUntil are the times up to which earlier reads have used up the two rate limits.
-	bytesUntil, requestsUntil time.Time
+func newThrottledReader(s *Service) *throttledReader {
+	return &throttledReader{s: s,
+		byteLimit:    newRateLimit(s.o.Env.Clock, func() int64 { return s.o.Broker.Settings().Archive.ReadBytes }),
+		requestLimit: newRateLimit(s.o.Env.Clock, func() int64 { return s.o.Broker.Settings().Archive.ReadRequests })}
 }
 
 // run serves a ReadBack call. It first checks that the newest restore point is in this broker's store: in a stale
 // copy of the store, intact objects would seem to be missing, and lost objects would seem to exist.
 func (r *throttledReader) run(ctx context.Context, call archivecall.Call) ([]archivecall.ReadResult, error) {
-	a, err := r.archive(call.Choice.Archive)
+	a, err := r.archive(call.Choice.Archive, call.Speedup)
 	if err != nil {
 		return nil, err
 	}
@@ -50,8 +55,9 @@ func (r *throttledReader) run(ctx context.Context, call archivecall.Call) ([]arc
 	}
 	ctx, cancel := r.untilRestore(ctx, call.NextRestore)
 	defer cancel()
-	began := r.s.now()
-	outcomes := a.ReadBack(ctx, call.Tasks, func() bool { return r.s.now().Sub(began) < readBackSlice })
+	// Under a low rate limit, more downloads would only wait, and delay the report of the progress.
+	began, bytesAtOnce := r.s.now(), int(min(r.s.o.Broker.Settings().Archive.ReadBytes, readBackBytes))
+	outcomes := a.ReadBack(ctx, call.Tasks, bytesAtOnce, func() bool { return r.s.now().Sub(began) < readBackSlice })
 	// Yielding to a restore is not an error. Each task resumes later from where it stopped.
 	if errors.Is(context.Cause(ctx), errYielded) {
 		for i := range outcomes {
@@ -61,31 +67,34 @@ func (r *throttledReader) run(ctx context.Context, call archivecall.Call) ([]arc
 	return outcomes, nil
 }
 
-// archive returns a handle to the archive `id` whose reads are throttled.
-func (r *throttledReader) archive(id string) (archivestore.Archive, error) {
+// archive returns a handle to the archive `id` whose reads are throttled. They may exceed the default limits by the
+// factor `speedup`.
+func (r *throttledReader) archive(id string, speedup int) (archivestore.Archive, error) {
 	a, err := r.s.o.Stores.Archive("", id)
-	return archivestore.Archive{Store: throttledStore{a.Store, r}, ID: id}, err
-}
-
-// reserve charges one read of `bytes` bytes to the rate limits, and returns how long that read has to wait.
-func (r *throttledReader) reserve(bytes int) time.Duration {
-	budget, now := r.s.o.Broker.Settings().Archive, r.s.now()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	wait := max(r.bytesUntil.Sub(now), r.requestsUntil.Sub(now), 0)
-	r.bytesUntil = now.Add(max(r.bytesUntil.Sub(now), 0) + time.Duration(bytes)*time.Second/time.Duration(budget.ReadBytes))
-	r.requestsUntil = now.Add(max(r.requestsUntil.Sub(now), 0) + time.Second/time.Duration(budget.ReadRequests))
-	return wait
+	return archivestore.Archive{Store: throttledStore{a.Store, r, max(speedup, 1)}, ID: id}, err
 }
 
 type throttledStore struct {
 	objects.Store
-	r *throttledReader
+	r       *throttledReader
+	speedup int
+}
+
+// cost returns how much of `amount` counts towards a limit. A limit that the operator has set counts all of it.
+func (b throttledStore) cost(amount int, isLimitSet bool) float64 {
+	if isLimitSet {
+		return float64(amount)
+	}
+	return float64(amount) / float64(b.speedup)
 }
 
 func (b throttledStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
-	if wait := b.r.reserve(most); wait > 0 && !b.r.s.wait(ctx, wait, nil) {
-		return nil, ctx.Err()
+	limits := b.r.s.o.Broker.Settings().Archive
+	if err := b.r.requestLimit.admit(ctx, b.cost(1, limits.IsReadRequestsSet)); err != nil {
+		return nil, err
+	}
+	if err := b.r.byteLimit.admit(ctx, b.cost(most, limits.IsReadBytesSet)); err != nil {
+		return nil, err
 	}
 	content, err := b.Store.Get(ctx, name, from, most)
 	b.r.requests.Add(1)

@@ -43,6 +43,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.pollLifecycle, nil)
 	group.Go(func() { s.uploader.run(ctx, &group) })
 	every(s.uploader.manifests.send, s.uploader.manifests.kick)
+	every(s.uploader.sampleBacklog, nil)
 	every(s.sweeper.poll, nil)
 	every(s.orphans.poll, nil)
 	every(s.checkers.readBack.poll, nil)
@@ -93,8 +94,7 @@ func (all *backgroundReads) start(ctx context.Context, call archivecall.Call) *b
 }
 
 // untilRestore returns a context that is cancelled with errYielded once the restore `number` has begun. On a slow
-// network, reads in flight would otherwise delay the restore by minutes. A `number` of 0 never cancels: an older
-// controller sends 0, and would repeat the call immediately.
+// network, reads in flight would otherwise delay the restore by minutes. A `number` of 0 never cancels.
 func (r *throttledReader) untilRestore(ctx context.Context, number int64) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {

@@ -56,6 +56,8 @@ type Options struct {
 	Faults Faults
 	// TierWork returns the report on the tiered partitions that this broker leads. The field may be nil.
 	TierWork func() *archivecall.TierWork
+	// Memory is the memory limit of the process in bytes, or 0 if it has none.
+	Memory int64
 }
 
 // Service runs one broker's share of the cluster's backups. It is safe for concurrent use.
@@ -87,7 +89,7 @@ func New(o Options) *Service {
 	s.monitor, s.uploader, s.sweeper, s.scheduler = &storeMonitor{s: s}, newUploader(s), newSweeper(s), newPointScheduler(s)
 	s.orphans, s.expirer, s.purger = newOrphanCleaner(s), newExpirer(s), newTopicPurger(s)
 	s.tiers, s.retention = &tierWatcher{s: s}, &historyRetention{s: s}
-	s.checkers, s.reader = newCheckers(s), &throttledReader{s: s}
+	s.checkers, s.reader = newCheckers(s), newThrottledReader(s)
 	return s
 }
 

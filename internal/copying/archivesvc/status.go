@@ -82,6 +82,7 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	}
 	if w.Tier != nil {
 		s.retention.fillStatus(image, w.Tier)
+		w.Tier.BacklogGrowsFor = s.uploader.trend.growsFor()
 	}
 	sortErrors(w.Failing)
 	return w

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -78,12 +79,16 @@ func (w *sweeper) poll(ctx context.Context) {
 		w.audit(ctx)
 	}
 	switch {
-	case image.Archive().Horizon == 0 || w.s.keepsObjects(image):
+	case !w.maySweep(image):
 		w.unswept, w.horizon = nil, 0
 		w.retry.reset()
 	case len(w.unswept) > 0 && w.retry.isDue():
 		w.sweep(ctx)
 	}
+}
+
+func (w *sweeper) maySweep(image *meta.Image) bool {
+	return image.Archive().Horizon != 0 && !w.s.keepsObjects(image)
 }
 
 func (w *sweeper) reset(image *meta.Image) {
@@ -130,12 +135,18 @@ func (w *sweeper) leads(id kafka.TopicIDPartition) bool {
 }
 
 func (w *sweeper) audit(ctx context.Context) {
+	c := sweepAttempt{s: w.s, claim: w.pass.claim, seen: &w.lingering}
+	defer c.end()
 	var failed []archivecall.PartitionError
 	w.unaudited, _ = processAll(w.unaudited, nil, func(id kafka.TopicIDPartition) error { // Errors are collected in `failed`.
 		if !w.leads(id) {
 			return nil
 		}
-		err := w.pass.audit(ctx, []kafka.TopicIDPartition{id})
+		pages := archivestore.Pages{}
+		err := w.pass.audit(ctx, id, pages)
+		if err == nil && len(pages) > 0 {
+			w.sweepAudited(ctx, &c, id, pages)
+		}
 		if err != nil && ctx.Err() == nil && len(failed) < archivecall.ItemsMax {
 			failed = append(failed, PartitionError(w.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("look for its objects: %w", err))))
 		}
@@ -143,6 +154,21 @@ func (w *sweeper) audit(ctx context.Context) {
 	})
 	w.auditedAt = w.s.now()
 	w.setFailing(slices.Concat(w.pass.failing, failed))
+}
+
+// sweepAudited sweeps a partition ahead of its turn, while the pages that its audit has read are in memory. After a
+// failure, the partition is left to `sweep`.
+func (w *sweeper) sweepAudited(ctx context.Context, c *sweepAttempt, id kafka.TopicIDPartition, pages archivestore.Pages) {
+	i := slices.Index(w.unswept, id)
+	if i < 0 || !w.maySweep(w.s.o.Quorum.Image()) || !w.retry.isDue() {
+		return
+	}
+	if err := w.sweepPartition(ctx, c, id, pages); err != nil {
+		w.retry.setRemaining(len(w.unswept))
+		w.retry.recordAttempt(ctx, err)
+	} else if w.unswept = slices.Delete(w.unswept, i, i+1); len(w.unswept) == 0 {
+		w.retry.reset()
+	}
 }
 
 func (w *sweeper) setFailing(failing []archivecall.PartitionError) {
@@ -156,27 +182,33 @@ func (w *sweeper) sweep(ctx context.Context) {
 	defer c.end()
 	var err error
 	w.unswept, err = processAll(w.unswept, w.retry, func(id kafka.TopicIDPartition) error {
-		if !w.leads(id) {
-			return nil
-		}
-		if err := c.renew(ctx); err != nil {
-			return err
-		}
-		image := w.s.o.Quorum.Image()
-		oldest, lingering := c.retained.Partitions(id)
-		if m := image.Manifest(id); m != nil && w.s.o.Faults.Plants(w.s.o.Faults.SweepsByNewest) {
-			oldest = archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
-		}
-		served, err := servedManifests(image, id)
-		if err == nil {
-			err = c.sweep.Partition(ctx, id, oldest, append(lingering, served...)...)
-		}
-		if err != nil {
-			return fmt.Errorf("%s-%d: %w", PartitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
-		}
-		return nil
+		return w.sweepPartition(ctx, &c, id, archivestore.Pages{})
 	})
 	w.retry.recordAttempt(ctx, err)
+}
+
+func (w *sweeper) sweepPartition(ctx context.Context, c *sweepAttempt, id kafka.TopicIDPartition, pages archivestore.Pages) error {
+	if !w.leads(id) {
+		return nil
+	}
+	if err := c.renew(ctx); err != nil {
+		return err
+	}
+	image := w.s.o.Quorum.Image()
+	oldest, lingering := c.retained.Partitions(id)
+	if m := image.Manifest(id); m != nil && w.s.o.Faults.Plants(w.s.o.Faults.SweepsByNewest) {
+		oldest = archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
+	}
+	served, err := servedManifests(image, id)
+	if err == nil {
+		c.sweep.Pages = pages
+		err = c.sweep.Partition(ctx, id, oldest, append(lingering, served...)...)
+		c.sweep.Pages = nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s-%d: %w", PartitionError(image, id, &objects.Error{}).Topic, id.Partition, err)
+	}
+	return nil
 }
 
 // servedManifests returns the manifest from which a partition's evicted records are read, if there is one. A sweep

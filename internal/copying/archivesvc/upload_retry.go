@@ -30,6 +30,7 @@ const (
 type uploadState struct {
 	target   archive.UploadTarget
 	isBusy   bool
+	sent     int64          // sent counts the bytes that the running upload has sent to the store.
 	pending  *pendingUpload // pending is the failed upload to resume, if any. It is set only while isBusy is false.
 	shrinkAt time.Time
 	retryState

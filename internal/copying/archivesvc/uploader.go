@@ -19,8 +19,10 @@ import (
 )
 
 const (
-	// largeChunks is how many large chunks a broker holds in memory at the same time.
-	largeChunks = 2
+	// A broker with a backlog uploads up to buffersMax large chunks at a time, which is 440 MB/s with 30 ms for each
+	// request and 85 MB/s for each connection. Beyond buffersMin, they may take one part in buffersShare of its memory.
+	buffersMin, buffersMax = 2, 6
+	buffersShare           = 8
 	// pointActiveFor is how long after the controller's last request a leader assumes that a restore point is being
 	// created, unless the metadata shows the point earlier.
 	pointActiveFor = 45 * time.Second
@@ -36,6 +38,8 @@ type uploader struct {
 	kick      chan struct{}
 	workers   chan struct{}
 	buffers   *archivestore.Buffers
+	limit     *rateLimit
+	trend     backlogTrend
 	manifests *manifestQueue
 	uploaded  atomic.Int64
 	backlog   atomic.Int64
@@ -51,8 +55,13 @@ type uploader struct {
 }
 
 func newUploader(s *Service) *uploader {
-	u := &uploader{s: s, kick: make(chan struct{}, 1), workers: make(chan struct{}, workers), buffers: archivestore.NewBuffers(largeChunks),
+	buffers := buffersMax
+	if s.o.Memory > 0 {
+		buffers = int(min(max(s.o.Memory/buffersShare/archivestore.BufferBytes, buffersMin), buffersMax))
+	}
+	u := &uploader{s: s, kick: make(chan struct{}, 1), workers: make(chan struct{}, workers), buffers: archivestore.NewBuffers(buffers),
 		states: map[kafka.TopicIDPartition]uploadState{}}
+	u.limit = newRateLimit(s.o.Env.Clock, func() int64 { return s.o.Broker.Settings().Archive.UploadBytes })
 	u.manifests = &manifestQueue{u: u, kick: make(chan struct{}, 1)}
 	return u
 }
@@ -127,9 +136,9 @@ func (s *Service) viewOf(image *meta.Image, state meta.Partition) (x partitionVi
 func (u *uploader) poll(ctx context.Context, group *sync.WaitGroup) int {
 	image := u.s.o.Quorum.Image()
 	due, led := u.due(image)
-	// Clear any store error: the partition whose upload failed may have moved to another leader.
 	if len(due) == 0 && u.isIdle() {
-		u.s.monitor.markHealthy()
+		u.s.monitor.markHealthy() // The partition whose upload failed may have moved to another leader.
+		u.buffers.Shrink(buffersMin)
 	}
 	for _, id := range due {
 		if _, works := u.s.monitor.archive(image.Archive().ID); !works {
@@ -223,10 +232,11 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archivestore.Upload, con
 	if !works || !leads || task.Action == archive.NoAction {
 		return nil, controller.Claim{}
 	}
+	a.Store = limitedUploads{a.Store, u.limit, func(bytes int) { u.change(id, func(c *uploadState) { c.sent += int64(bytes) }) }}
 	evicted := archivestore.EvictedRepair{Known: image.LostObjectsOf(id), IncludesFailing: u.s.failingConsents.has(image, id),
 		NextPoint: meta.PointID{Generation: of.Generation, Number: of.NextPoint}}
 	return &archivestore.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
-		DamagedNames: x.damaged, Evicted: evicted,
+		DamagedNames: x.damaged, Evicted: evicted, IsRetry: c.failure != nil,
 		Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
 }
 
@@ -251,7 +261,7 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 	u.noteStored(d, d.Stored-before, err)
 	u.s.orphans.discard(d.claim, id, d.Failed)
 	d.Failed = nil
-	u.change(id, func(c *uploadState) { c.succeeded = err == nil })
+	u.change(id, func(c *uploadState) { c.succeeded, c.sent = err == nil, 0 })
 	if err != nil {
 		u.noteFailure(ctx, d, err, isStored)
 	}

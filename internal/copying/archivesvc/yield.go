@@ -17,6 +17,12 @@ const (
 	yieldWithin = 250 * time.Millisecond
 )
 
+// yieldsToRestores reports whether the walk pauses for running restores. With tiered topics, the read-back never does:
+// eviction waits for it, and a restore may need the disk space that eviction frees.
+func (w *walker) yieldsToRestores(image *meta.Image) bool {
+	return w.Of == meta.Scrub || image.TierCount() == 0
+}
+
 // restoreYield pauses the read-back of backups, so that running restores get the bandwidth to the store. A restore
 // may be stuck for days, so pauses alternate with short periods of reading. At most one of the two times is set.
 type restoreYield struct {

@@ -65,7 +65,7 @@ func Fix(cause objects.Cause) string { return fixes[cause] }
 
 // Findings returns all problems with the backups and the running restores, most severe first.
 func Findings(s archivecall.Status) []Finding {
-	all := slices.Concat(backupFindings(s), attachFindings(s), tierFindings(s))
+	all := slices.Concat(backupFindings(s), attachFindings(s), tierFindings(s), backlogFindings(s))
 	for _, r := range s.Restores {
 		if r.Running {
 			t := restoreFinding(r)

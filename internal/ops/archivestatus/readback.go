@@ -31,25 +31,27 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 	if r.DamageCount > 0 || r.Uncounted {
 		all = append(all, damageFinding(r))
 	}
-	fix, isOverdue := readFaster, r.ScrubAge > r.ScrubAgeMax()
+	unreadFix, scrubFix, isOverdue := readFaster, readFaster, r.ScrubAge > r.ScrubAgeMax()
 	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
 	// metadata yet.
-	if s.Restoring > 0 && (r.Unread > 0 || r.ScrubPoint != "" || isOverdue) {
-		fix = endRestore
-		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Fix: "They go on in full when it has ended.",
-			Text: "reading back and scrubbing take turns with a restore"})
+	if s.Restoring > 0 && (r.Unread > 0 && !s.IsTiered || r.ScrubPoint != "" || isOverdue) {
+		text := "the scrub takes turns with a restore"
+		if scrubFix = endRestore; !s.IsTiered {
+			unreadFix, text = endRestore, "reading back and scrubbing take turns with a restore"
+		}
+		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Text: text, Fix: "The pauses end with the restore."})
 	}
 	if age := s.VerifiedExposure(); age > s.VerifiedAgeMax() && r.Unread > 0 {
 		text := fmt.Sprintf("the newest verified restore point began %s ago", ageText(age))
 		if r.Verified == "" {
 			text = "no restore point is verified"
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: fix,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: unreadFix,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if isOverdue {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Fix: fix,
+		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Fix: scrubFix,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {

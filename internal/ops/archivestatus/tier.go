@@ -14,6 +14,7 @@ import (
 // These causes concern tiered topics.
 const (
 	EvictionStuck  objects.Cause = "eviction-stuck"
+	BacklogGrows   objects.Cause = "backlog-grows"
 	TierUnreadable objects.Cause = "tier-unreadable"
 	RetentionStuck objects.Cause = "retention-stuck"
 	TierNearLimit  objects.Cause = "tier-near-limit"
@@ -77,6 +78,26 @@ func tierFindings(s archivecall.Status) (all []Finding) {
 	return all
 }
 
+// backlogFindings warns if the records of tiered topics are written faster than they become evictable.
+func backlogFindings(s archivecall.Status) (all []Finding) {
+	const fix = "The disks fill until this ends. Raise or remove %s if set, check the store and the network, or add brokers."
+	for _, b := range s.Brokers {
+		if b.Tier != nil && b.Tier.BacklogGrowsFor > 0 {
+			all = append(all, Finding{Severity: trouble.Warning, Cause: BacklogGrows,
+				Text: fmt.Sprintf("broker %d: uploads keep falling behind; their backlog has grown for %s", b.Broker,
+					ageText(b.Tier.BacklogGrowsFor)),
+				Fix: fmt.Sprintf(fix, "remote.log.manager.copy.max.bytes.per.second")})
+		}
+	}
+	// A read-back that keeps up finishes each restore point before the next one is due to be read.
+	if r := s.Reading; s.IsTiered && r != nil && r.Waited > s.Interval+r.Settle+archivecall.FailureGrace {
+		all = append(all, Finding{Severity: trouble.Warning, Cause: BacklogGrows,
+			Text: "the read-back has fallen behind, and delays eviction by " + ageText(r.Waited),
+			Fix:  fmt.Sprintf(fix, "archive.read.bytes.per.second and archive.read.requests.per.second")})
+	}
+	return all
+}
+
 func stuckFinding(b archivecall.BrokerStatus) Finding {
 	w := b.Tier
 	f := Finding{Severity: trouble.Warning, Cause: EvictionStuck,
@@ -92,7 +113,7 @@ func stuckFinding(b archivecall.BrokerStatus) Finding {
 	return f
 }
 
-// scrubFinding suggests an interval with a quarter to spare, because reading back new restore points shares the limits.
+// scrubFinding suggests an interval with a quarter to spare, because the scrub pauses while new restore points are read back.
 func scrubFinding(needed, interval time.Duration) Finding {
 	f := Finding{Severity: trouble.Passing, Cause: ScrubTooSlow,
 		Text: fmt.Sprintf("a scrub of the tiered topics takes at least %s, but archive.scrub.interval.ms is %s", longText(needed),

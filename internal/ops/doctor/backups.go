@@ -42,7 +42,7 @@ func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
 			f.Cause, f.What = risk.TierUnversioned, "a mistaken deletion in the bucket loses old records of tiered topics"
 		case x.Cause == archivestatus.RulesUnchecked:
 			f.Cause, f.What = risk.TierRulesUnchecked, "a lifecycle rule could remove old records of tiered topics unnoticed"
-		case x.Cause == archivestatus.EvictionStuck:
+		case x.Cause == archivestatus.EvictionStuck, x.Cause == archivestatus.BacklogGrows:
 			f.Cause, f.What = risk.TierEvictionStuck, "tiered topics fill the disks"
 		case x.Cause == archivestatus.RetentionStuck:
 			f.Cause, f.What = risk.TierRetentionStuck, "tiered topics keep records beyond their retention"
