@@ -86,6 +86,7 @@ func TestDev_TheGuideToTieredStorage(t *testing.T) {
 	}
 	d.run("", "topic describe events --short").want(t, 0, "on the disks", "in the store")
 	d.run("", "topic describe events -O json").want(t, 0, "local_start_offset", "stored_bytes")
+	d.run("name: events\nconfigs: {cleanup.policy: delete}", "topic apply -f -").want(t, 0, "events: unchanged")
 	d.run("", "topic list -O wide").want(t, 0, "STORED SIZE")
 	d.run("", "archive status -O wide").want(t, 0, "Tiered: ", "TIERED TOPIC")
 	d.run("", "schema check events").want(t, 0, "(1000 evicted records) from the store")

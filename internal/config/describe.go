@@ -80,6 +80,9 @@ func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor in
 		}
 		list = append(list, d)
 	}
+	if TieringSwitches(overrides).Enabled {
+		b.MarkImplied(list)
+	}
 	return list
 }
 

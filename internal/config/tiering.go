@@ -37,6 +37,9 @@ type Tiering struct {
 // Evicts reports whether the settings let records leave the disks.
 func (t Tiering) Evicts() bool { return t.Enabled && !t.CopyDisabled }
 
+// HasLimit reports whether there is a local retention, without which nothing is evicted.
+func (t Tiering) HasLimit() bool { return t.LocalMs >= 0 || t.LocalBytes >= 0 }
+
 // DeletesEvicted reports whether the settings ask for the deletion of all evicted records.
 func (t Tiering) DeletesEvicted() bool { return !t.Enabled && t.DeleteOnDisable }
 
@@ -93,4 +96,43 @@ func withLocalRetention(values map[string]string) map[string]string {
 	all := map[string]string{LocalRetentionMsDefaultKey: builtIn, LocalRetentionBytesDefaultKey: builtIn}
 	maps.Copy(all, values)
 	return all
+}
+
+// IsImpliedByTiering reports whether a tiered topic would get this setting again if a client removed it.
+func (b *Broker) IsImpliedByTiering(key, value string) bool {
+	if key != DurabilityKey && key != "cleanup.policy" {
+		return false
+	}
+	with, _ := resolveTopic(b, map[string]string{key: value}) // The controller has validated the value.
+	if key == DurabilityKey {
+		return with.Durability == DurabilityFsync
+	}
+	byDefault, _ := resolveTopic(b, nil) // Invalid settings leave the cleanup policy as it is.
+	return !with.Compact && (byDefault.Compact || with.Delete == byDefault.Delete)
+}
+
+// MarkImplied changes the description of a tiered topic, so that its implied settings appear as defaults. A tool that
+// removes undeclared overrides would otherwise remove them for ever. The stored override remains as the last synonym.
+func (b *Broker) MarkImplied(list []Described) {
+	for i, d := range list {
+		if d.Source == SourceTopic && d.Value != nil && b.IsImpliedByTiering(d.Key.Name, *d.Value) {
+			list[i].Source = SourceDefault
+			list[i].Synonyms = []Competing{{Name: d.Key.Name, Value: d.Value, Source: SourceDefault}, d.Synonyms[0]}
+		}
+	}
+}
+
+// TieringLike returns the settings, as KEY=VALUE for a command, that tier a mirror like its source topic, whose effective
+// settings are `ofSource`. It returns nil if the source topic evicts nothing.
+func TieringLike(ofSource map[string]string) (settings []string) {
+	if ms, err := strconv.ParseInt(ofSource[LocalRetentionMsKey], 10, 64); err == nil && ms >= 0 {
+		settings = append(settings, LocalRetentionMsKey+"="+DurationValue(ms))
+	}
+	if bytes, err := strconv.ParseInt(ofSource[LocalRetentionBytesKey], 10, 64); err == nil && bytes >= 0 {
+		settings = append(settings, fmt.Sprintf("%s=%d", LocalRetentionBytesKey, bytes))
+	}
+	if len(settings) == 0 || !TieringSwitches(ofSource).Enabled {
+		return nil
+	}
+	return append([]string{RemoteStorageKey + "=true"}, settings...)
 }

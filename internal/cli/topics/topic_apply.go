@@ -465,10 +465,13 @@ func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Confi
 		if c.Value == nil {
 			continue
 		}
-		if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+		// The settings that tiering implies are stored on the topic, but only a synonym says so.
+		isOwn := c.Source == kmsg.ConfigSourceDynamicTopicConfig ||
+			slices.ContainsFunc(c.Synonyms, func(s kadm.ConfigSynonym) bool { return s.Source == kmsg.ConfigSourceDynamicTopicConfig })
+		if isOwn {
 			own[c.Key] = *c.Value
 		}
-		if c.Source == kmsg.ConfigSourceDynamicTopicConfig || *c.Value != w.Configs[c.Key] {
+		if isOwn || *c.Value != w.Configs[c.Key] {
 			before.Values[c.Key] = *c.Value
 		}
 	}

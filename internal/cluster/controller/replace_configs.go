@@ -19,7 +19,9 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 	for _, key := range slices.Sorted(maps.Keys(before)) {
 		if _, named := after[key]; !named && d.protects(r, before, key) {
 			after[key] = before[key]
-			kept = append(kept, key+"="+clip(before[key]))
+			if r.Type != meta.ResourceTopic || !d.settings().IsImpliedByTiering(key, before[key]) {
+				kept = append(kept, key+"="+clip(before[key]))
+			}
 		}
 	}
 	if len(kept) == 0 {

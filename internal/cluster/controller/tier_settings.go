@@ -54,6 +54,10 @@ func (c tieringChange) pin(d *decision) {
 	if _, own := c.after[cleanupPolicyKey]; !own {
 		byDefault, _ := d.settings().TopicInForce(nil) // Invalid settings leave the cleanup policy as it is.
 		c.after[cleanupPolicyKey] = policy.CleanupOf(byDefault)
+		wasTiered := c.hasRecord || config.TieringSwitches(c.before).Enabled
+		if old, had := c.before[cleanupPolicyKey]; had && wasTiered && byDefault.Compact {
+			c.after[cleanupPolicyKey] = old
+		}
 	}
 }
 

@@ -231,8 +231,7 @@ func TestTiering_OutlastsDefaultsAndTheOldAlterConfigs(t *testing.T) {
 	w := newTieredWorld(t)
 	w.wantChange(kafka.ErrNone, ordersSettings, "retention.ms=-1", "local.retention.ms=10")
 	w.wantChange(kafka.ErrNone, meta.ClusterResource(), "log.cleanup.policy=compact", "durability=page-cache")
-	w.wantSettingRefused("cleanup.policy=compact", ordersSettings, "cleanup.policy")
-	w.wantChange(kafka.ErrNone, ordersSettings, "durability")
+	w.wantChange(kafka.ErrNone, ordersSettings, "cleanup.policy", "durability")
 	replace := changesOf(ordersSettings, "segment.ms=5000")
 	replace.Replace = true
 	w.mustDo(replace)

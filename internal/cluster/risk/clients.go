@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -175,7 +176,7 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
 	if len(old) > 0 {
 		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, formatMillis(t.RetentionMs))
-		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", durationValue(enough.ms))}, old
+		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", config.DurationValue(enough.ms))}, old
 		list = append(list, near)
 	}
 	if len(large) > 0 {
@@ -208,17 +209,4 @@ func formatMillis(ms int64) string {
 		return strconv.FormatFloat(math.Round(10*float64(ms)/float64(day))/10, 'f', -1, 64) + " d"
 	}
 	return (time.Duration(ms) * time.Millisecond).String()
-}
-
-// durationValue formats milliseconds for a suggested command, in the largest unit that keeps the value exact.
-func durationValue(ms int64) string {
-	for _, unit := range []struct {
-		name string
-		ms   int64
-	}{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}} {
-		if ms > 0 && ms%unit.ms == 0 {
-			return strconv.FormatInt(ms/unit.ms, 10) + unit.name
-		}
-	}
-	return strconv.FormatInt(ms, 10)
 }

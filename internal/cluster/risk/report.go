@@ -71,6 +71,7 @@ const (
 	ConnectionLimit        Cause = "connection-limit"
 	MirrorBehind           Cause = "mirror-behind"
 	MirrorDiffers          Cause = "mirror-differs"
+	MirrorNotTiered        Cause = "mirror-not-tiered"
 	LateWrites             Cause = "late-writes"
 	HeldRetention          Cause = "held-retention"
 

@@ -95,7 +95,7 @@ func shareGroupAdvice(t *Topic) (list []Finding) {
 			list = append(list, Finding{Cause: NoBackoff, What: q.name() + " can use up the attempts of all its jobs in a short outage",
 				Why:      "a job that fails comes again at once",
 				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
-				Commands: []string{q.set(config.ShareBackoffKey, durationValue(advisedBackoffMs))}})
+				Commands: []string{q.set(config.ShareBackoffKey, config.DurationValue(advisedBackoffMs))}})
 		}
 	}
 	return list
@@ -135,7 +135,7 @@ func (q *ShareGroup) expiredLocksFinding() Finding {
 		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
 	}
 	if q.LockMs > 0 && q.LockMs < maxLockMs {
-		f.Commands = []string{q.set(config.ShareLockKey, durationValue(min(4*q.LockMs, maxLockMs)))}
+		f.Commands = []string{q.set(config.ShareLockKey, config.DurationValue(min(4*q.LockMs, maxLockMs)))}
 	}
 	return f
 }

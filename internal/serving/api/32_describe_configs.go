@@ -101,6 +101,9 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 			return refuse(kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}
 		list = a.settings().DescribeTopic(image.TopicConfig(t.Name), leastFactor(t), in.ConfigNames...)
+		if controller.HasTierRecord(image, t) { // The implied settings outlast remote.storage.enable=true.
+			a.settings().MarkImplied(list)
+		}
 		if t.Mirror.IsCopying() {
 			list = append(list, describedCopying(t.Mirror))
 		}
