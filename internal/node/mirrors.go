@@ -19,9 +19,10 @@ import (
 func newMirrors(n *Node) *mirrorsvc.Service {
 	return mirrorsvc.New(mirrorsvc.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource, Faults: n.plant.mirror(),
-		Schemas:  n.schemas.service.AsBroker,
-		Restored: func(link string) (mirrorsvc.Records, error) { return n.restorer.Source(link) },
-		Clean:    func(p *partition.Partition) { n.cleaner.Watch(p) }})
+		Schemas:        n.schemas.service.AsBroker,
+		Restored:       func(link string) (mirrorsvc.Records, error) { return n.restorer.Source(link) },
+		IsStoreFailing: func() bool { return n.archiver.IsStoreFailing() },
+		Clean:          func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
 
 func (n *Node) openSource(properties []config.Setting) (mirrorsvc.Source, error) {

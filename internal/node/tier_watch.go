@@ -46,6 +46,9 @@ func (n *Node) watchEvictions(ctx context.Context) {
 				waiting[p.ID()] = p.Offsets().LocalStart
 			}
 		}
+		if n.mirrors.IsPacing() { // The copy will wait, so its rate does not say when the disk is full.
+			n.evictions.forgetSpace()
+		}
 		free, _ := n.dir.Space()
 		n.evictions.sample(spaceSample{at: n.o.Env.Clock.Now(), room: free - n.dir.Wanted()}, waiting)
 	}
@@ -65,6 +68,12 @@ func (w *evictionWatch) sample(s spaceSample, waiting map[kafka.TopicIDPartition
 		waits[id] = wait
 	}
 	w.waits, w.space = waits, append(w.space[max(0, len(w.space)+1-spaceSamples):], s)
+}
+
+func (w *evictionWatch) forgetSpace() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.space = nil
 }
 
 // waited returns how long a partition has waited without evicting anything, or 0.

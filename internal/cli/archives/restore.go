@@ -287,6 +287,9 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 		if t.Attached {
 			p.Line("attached: %s is tiered, so its records stay in the store and take no room on the disks.", t.As)
 		}
+		if t.Evicts {
+			p.Line("tiered: %s is evicted while it is copied. It needs room for its local retention, which is not counted below.", t.As)
+		}
 	}
 	if plan.Throttle > 0 {
 		p.Line("Throttle: %s.", command.RateText(plan.Throttle))

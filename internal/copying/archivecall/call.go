@@ -204,6 +204,8 @@ const (
 	Incomplete objects.Cause = "incomplete" // Incomplete means that a restore point lacks records of a partition.
 	Unreadable objects.Cause = "unreadable" // Unreadable means that a local log cannot be read.
 	Expired    objects.Cause = "expired"    // Expired means that a restore point expired while it was being read.
+	// AwaitsEviction means that the restore of a tiered topic waits until earlier records have left the disks.
+	AwaitsEviction objects.Cause = "awaits-eviction"
 	// Retriable means that the cluster is waiting, for example for a leader, followers or disk space. The call is
 	// worth repeating.
 	Retriable objects.Cause = "waits"
@@ -389,6 +391,8 @@ type PlannedTopic struct {
 	// defaults.
 	Settings   map[string]string `json:"settings,omitzero"`
 	Incomplete []PartitionError  `json:"incomplete,omitzero"`
+	// Evicts is true if the topic is tiered, and its records are evicted while they are copied.
+	Evicts bool `json:"evicts,omitzero"`
 	// Attached is true if the topic is tiered, and its records stay in the store instead of being copied.
 	Attached bool `json:"attached,omitzero"`
 }

@@ -173,6 +173,8 @@ type RestoreStatus struct {
 	// time for which one of them has been stopped.
 	Problems []PartitionError `json:"troubles,omitzero"`
 	Stopped  time.Duration    `json:"stopped_ns,omitzero"`
+	// Unevicted lists up to ItemsMax tiered partitions that are copied without waiting for eviction, with the reasons.
+	Unevicted []PartitionError `json:"unevicted,omitzero"`
 	// Stalled says why the restore cannot finish, if the reason is not specific to a partition.
 	Stalled *objects.Error `json:"stalled,omitzero"`
 

@@ -1,6 +1,7 @@
 // Package mirror decides what a mirror topic does with the fetch responses of its source cluster: which batches are
 // appended, and whether both clusters still have the same records. The package is pure. Package mirrorsvc calls it
-// while copying, and the promotion and failback code uses its record comparisons.
+// while copying, and the promotion and failback code uses its record comparisons. Pacer decides when the copies of
+// tiered topics wait for eviction.
 //
 // # Invariants
 //

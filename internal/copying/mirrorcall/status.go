@@ -56,9 +56,11 @@ type Progress struct {
 	SourceEnd kafka.Offset `json:"source_end"`
 	// Skipped counts the offsets that the source had deleted before this leader could copy them.
 	Skipped int64 `json:"skipped,omitzero"`
-	Bytes   int64 `json:"bytes,omitzero"` // size of the local log
+	Bytes   int64 `json:"bytes,omitzero"` // size of the copy, including evicted records
 	// Crowded is true if a standby trimmed the partition early because a disk was nearly full.
 	Crowded bool `json:"crowded,omitzero"`
+	// EvictionBlocker says why a tiered partition is copied without waiting for eviction.
+	EvictionBlocker string `json:"eviction_blocker,omitzero"`
 }
 
 // Lag returns how many offsets are left to copy, based on the high watermark that the source reported last.
@@ -167,6 +169,14 @@ type ControllerStatus struct {
 	Widest time.Duration `json:"widest_ns,omitzero"`
 	// Schemas is the state of the schema copy. It is nil if the controller runs a version that copies no schemas.
 	Schemas *Schemas `json:"schemas,omitzero"`
+	// Untiered holds the mirrors that are not tiered although their source topics are.
+	Untiered []UntieredTopic `json:"untiered,omitzero"`
+}
+
+// UntieredTopic is a mirror with the settings, as KEY=VALUE, that would tier it like its source topic.
+type UntieredTopic struct {
+	Topic    string   `json:"topic"`
+	Settings []string `json:"settings"`
 }
 
 // Status is the status of a link and its topics.

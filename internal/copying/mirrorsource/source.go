@@ -30,6 +30,8 @@ const (
 	// group in retention.groups.
 	Refused  Cause = "refused"
 	Diverged Cause = "diverged"
+	// AwaitsEviction means that a tiered partition waits until records that were copied earlier have left the disks.
+	AwaitsEviction Cause = "awaits-eviction"
 	// NameTaken means that a standby's pattern matches a source topic whose name is used by another local topic.
 	NameTaken  Cause = "name-taken"
 	HasMembers Cause = "has-members"

@@ -125,7 +125,7 @@ func (c *copier) route(ctx context.Context) time.Duration {
 		// the source one by one.
 		if r.retryAt.Sub(now) > r.pause/4 {
 			later = append(later, r)
-		} else if why := r.refusal(); why != nil {
+		} else if why := c.refusal(r); why != nil {
 			r.halt(now, mirrorcall.Paused, why, nil)
 			later = append(later, r)
 		} else {
@@ -141,6 +141,15 @@ func (c *copier) route(ctx context.Context) time.Duration {
 	defer c.mu.Unlock()
 	c.waiting = append(c.waiting, later...)
 	return max(rest, retryFirst/2)
+}
+
+// refusal returns why a paused replica cannot resume yet, or nil. Only a replica with records to append begins to wait
+// for eviction, so that a complete partition is never reported as paused.
+func (c *copier) refusal(r *replica) *mirrorsource.Error {
+	if why := r.view.Load().problem; why != nil && why.Cause == mirrorsource.AwaitsEviction && c.s.awaitsEviction(r.p, 0) {
+		return why
+	}
+	return r.refusal()
 }
 
 // assign looks up the replicas' leaders at the source and hands each replica to the matching fetcher. It pauses and
@@ -289,7 +298,9 @@ func (c *copier) brokerStatus() mirrorcall.BrokerStatus {
 	w.Partitions = slices.Grow(w.Partitions, len(all))
 	for _, r := range all {
 		if r.mirror().Leads() {
-			w.Partitions = append(w.Partitions, c.s.o.Faults.falsifyProgress(r.progress(c.s.o.Self, c.began, now)))
+			p := r.progress(c.s.o.Self, c.began, now)
+			p.Bytes, p.EvictionBlocker = c.s.copiedBytes(r.p), c.s.evictionBlocker(r.p)
+			w.Partitions = append(w.Partitions, c.s.o.Faults.falsifyProgress(p))
 		}
 	}
 	return w

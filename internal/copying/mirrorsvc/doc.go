@@ -23,6 +23,7 @@
 //	run.go               the goroutines of the links
 //	replica.go           one mirror partition in one leader epoch
 //	evicted_tail.go      reading a mirror's evicted records
+//	eviction.go          copies of tiered topics wait for eviction
 //	copier.go            the partitions of one link: routing, throttle, divergence reports
 //	fetcher.go           the fetch loop for the partitions that one source broker leads
 //	trim.go              following the source's log start offset

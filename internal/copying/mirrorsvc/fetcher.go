@@ -314,6 +314,11 @@ func (l *sourceFetcher) append(ctx context.Context, r *replica, until time.Time)
 	if !r.isCommitted() {
 		return errUncommitted
 	}
+	// A mirror that has caught up writes no faster than the source's producers, and waiting would only add to its lag.
+	isCaughtUp := !meta.IsRestoreLink(l.c.name) && !r.copyState.IsStarved()
+	if !isCaughtUp && l.c.s.awaitsEviction(r.p, len(l.copy.Batches)) {
+		return errAwaitsEviction
+	}
 	committed := make(chan struct{})
 	result := r.mirror().Append(l.copy.Batches, l.copy.Headers, purgatory.New(1, func() { close(committed) }))
 	if result.Waiting {

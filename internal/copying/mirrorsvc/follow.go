@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorrounds"
 	"holdfast/internal/copying/mirrorsource"
@@ -125,6 +126,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		return f, err
 	}
 	f.image = k.s.o.Quorum.Image()
+	k.noteTiering(v)
 	f.omitted = distinct(slices.Concat(f.omitted, unaltered, unfollowed(f.image, l, v, matches)))
 	for _, t := range mirrorsOf(f.image, l.Name) {
 		// The round also waits for a topic that the source merely failed to describe, because that topic may hold
@@ -135,6 +137,30 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		}
 	}
 	return f, k.watchPromoted(ctx, from, l)
+}
+
+// noteTiering remembers which of the source's topics are tiered, and how.
+func (k *linkController) noteTiering(v topicSnapshot) {
+	tiered := map[string][]string{}
+	for name, ofSource := range v.settings {
+		if settings := config.TieringLike(ofSource); settings != nil {
+			tiered[name] = settings
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.tiered = tiered
+}
+
+// untieredLocked returns the mirrors of tiered topics on which nobody has set remote.storage.enable. It uses the newest
+// metadata, because the source is not polled again during a standby's first copy.
+func (k *linkController) untieredLocked() (list []mirrorcall.UntieredTopic) {
+	for _, t := range mirrorsOf(k.s.o.Quorum.Image(), k.name) {
+		if _, isSet := t.Configs[config.RemoteStorageKey]; !isSet && k.tiered[t.Name] != nil && len(list) < mirrorcall.NotesMax {
+			list = append(list, mirrorcall.UntieredTopic{Topic: t.Name, Settings: k.tiered[t.Name]})
+		}
+	}
+	return list
 }
 
 // describeUnlisted requests, by name, the mirrored topics that the snapshot lacks, and adds them to the snapshot.

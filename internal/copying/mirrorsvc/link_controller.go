@@ -50,6 +50,7 @@ type linkController struct {
 	polledAt   time.Time
 	widestAt   time.Time
 	watchedAt  time.Time
+	tiered     map[string][]string // tiered has config.TieringLike of each tiered source topic.
 }
 
 func newLinkController(s *Service, name string) *linkController {
@@ -95,7 +96,7 @@ func (k *linkController) currentStatus() mirrorcall.ControllerStatus {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.status
-	w.Schemas = new(k.schemas.status())
+	w.Schemas, w.Untiered = new(k.schemas.status()), k.untieredLocked()
 	if w.PollAge = mirrorcall.Never; !k.polledAt.IsZero() {
 		w.PollAge = k.s.o.Clock.Since(k.polledAt)
 	}

@@ -239,7 +239,7 @@ func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall
 	heard, s, o := r.lastFetchAt.Load(), r.view.Load(), r.p.Offsets()
 	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Problem: s.problem,
 		LastFetchAge: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,
-		SourceEnd: s.copyState.SourceOffsets().End, Skipped: s.copyState.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
+		SourceEnd: s.copyState.SourceOffsets().End, Skipped: s.copyState.Skipped(), Crowded: r.crowded.Load()}
 	if heard > 0 {
 		p.LastFetchAge = now.Sub(began) - time.Duration(heard-1)
 	}

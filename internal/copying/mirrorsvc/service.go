@@ -57,6 +57,8 @@ type Options struct {
 	Open func(properties []config.Setting) (Source, error)
 	// Restored opens the restore point that the link of a restore reads from.
 	Restored func(link string) (Records, error)
+	// IsStoreFailing reports whether this broker's latest attempt to use the archive's store has failed.
+	IsStoreFailing func() bool
 	// Faults selects bugs to inject. It is the zero value except in tests.
 	Faults Faults
 }
@@ -70,6 +72,7 @@ type Service struct {
 	// nil.
 	saveSlot chan *saveTask
 	copying  atomic.Pointer[copyingLinks]
+	gate     evictionGate
 
 	mu          sync.Mutex
 	sources     map[string]Source

@@ -253,6 +253,8 @@ func (p *restorePlanner) addTopic(t *archive.Topic, name string, defaults map[st
 	}
 	attach := p.planAttach(t, name)
 	x.Attached = attach != nil
+	inForce, _ := p.s.o.Broker.Settings().TopicInForce(created) // An invalid setting leaves no local retention.
+	x.Evicts = !x.Attached && p.image.Archive().IsOwned() && inForce.Tiering.Evicts() && inForce.Tiering.HasLimit()
 	p.Topics = append(p.Topics, x)
 	p.topics = append(p.topics, controller.RestoredTopic{Name: name, SourceID: kafka.TopicID(t.ID), Partitions: x.Partitions,
 		Replicas: x.Replicas, Settings: created, Attach: attach})

@@ -119,6 +119,7 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	progress, x.Rate = s.o.Mirrors.Progress(ctx, image, r.Link())
 	x.Throttle = throttleOf(image, r)
+	var waiting []archivecall.PartitionError
 	for _, t := range topicsOf(image, r) {
 		if x.Topics++; len(x.Names) < archivecall.ItemsMax {
 			x.Names = append(x.Names, t.Name)
@@ -136,12 +137,23 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
 				x.Copied++
 			}
-			if p.Problem != nil && len(x.Problems) < archivecall.ItemsMax {
-				x.Problems = append(x.Problems, archivecall.PartitionError{Topic: t.Name, Partition: state.Index,
-					Error: storeErrorOf(p.Problem)})
+			add := func(list *[]archivecall.PartitionError, why objects.Error) {
+				if len(*list) < archivecall.ItemsMax {
+					*list = append(*list, archivecall.PartitionError{Topic: t.Name, Partition: state.Index, Error: why})
+				}
+			}
+			if p.EvictionBlocker != "" {
+				add(&x.Unevicted, objects.Error{Cause: archivecall.Retriable, Text: p.EvictionBlocker})
+			}
+			if p.Problem != nil && p.Problem.Cause == mirrorsource.AwaitsEviction {
+				add(&waiting, storeErrorOf(p.Problem))
+			} else if p.Problem != nil {
+				add(&x.Problems, storeErrorOf(p.Problem))
 			}
 		}
 	}
+	// Waits for eviction come last, so that they hide no error.
+	x.Problems = append(x.Problems, waiting[:min(len(waiting), archivecall.ItemsMax-len(x.Problems))]...)
 }
 
 // stoppedFor returns how long an error has stopped the copying of a partition. It returns 0 for a partition that is

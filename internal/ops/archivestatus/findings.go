@@ -57,6 +57,8 @@ var fixes = map[objects.Cause]string{
 		"archive.history.ms on the archive's owner first.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
 	archivecall.Retriable:  "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
+
+	archivecall.AwaitsEviction: "It goes on after the next restore point was read back; `holdfast archive point` makes one now.",
 }
 
 // Fix returns advice for the user on an error cause, in full sentences. It returns "" for archivecall.Refused,
@@ -71,6 +73,12 @@ func Findings(s archivecall.Status) []Finding {
 			t := restoreFinding(r)
 			t.Restore = r.Number
 			all = append(all, t)
+		}
+		if len(r.Unevicted) > 0 {
+			all = append(all, Finding{Severity: trouble.Warning, Cause: EvictionStuck, Restore: r.Number,
+				Text: fmt.Sprintf("restore %d can fill the disks, because nothing is evicted in %s", r.Number,
+					partitionsText(r.Unevicted, len(r.Unevicted))),
+				Fix: "Repair that cause, or cancel the restore by deleting its topics."})
 		}
 	}
 	trouble.Sort(all)

@@ -24,6 +24,9 @@ var (
 		mirrorstatus.UncheckedRecords: {Cause: risk.MirrorDiffers,
 			What: "the mirror may have the only copy of records, and deletes nothing"},
 		mirrorstatus.Held: {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
+
+		mirrorstatus.NotTiered:       {Cause: risk.MirrorNotTiered, What: "the mirror of a tiered topic can fill the disks"},
+		mirrorstatus.EvictionBlocked: {Cause: risk.TierEvictionStuck, What: "tiered topics fill the disks"},
 	}
 	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
 )

@@ -48,6 +48,12 @@ var fixes = map[mirrorsource.Cause]string{
 		"If their clients keep the source's registry, set mirror.link.LINK.schemas=none",
 	mirrorcall.SubjectsDiffer: "To follow the source's versions, delete the subject here permanently; its ids stay",
 
+	mirrorsource.AwaitsEviction: "It goes on after the next restore point was read back; `holdfast archive point` makes one now",
+
+	NotTiered: "Turn on backups here if they are off, and run `COMMAND`. " +
+		"To keep the history on the disks, set remote.storage.enable=false instead",
+	EvictionBlocked: "Repair that cause before the disks are full; `holdfast archive status` shows the state of the backups",
+
 	mirrorcall.FirstCopy:   nextRound,
 	mirrorcall.DeletedHere: nextRound,
 

@@ -30,8 +30,8 @@ const (
 // Problem describes everything that is wrong with a link for one cause. Its text does not include the link's name.
 type Problem = trouble.Issue[mirrorsource.Cause]
 
-// finding is a problem with one topic, partition or group. Findings with the same severity, cause and predicate are
-// merged into one Problem, which uses the detail of the first.
+// finding is a problem with one topic, partition or group. Findings with the same severity, cause, predicate and
+// command are merged into one Problem, which uses the detail of the first.
 type finding struct {
 	severity  trouble.Severity
 	cause     mirrorsource.Cause
@@ -40,16 +40,19 @@ type finding struct {
 	resource  string // empty if the finding is about the whole link
 	detail    string
 	fix       string // empty to use the default advice for the cause
+	command   string // replaces COMMAND in the advice
 }
 
 func problemsOf(s mirrorcall.Status) []Problem {
 	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s),
-		failbackFindings(s), schemaFindings(s))
+		failbackFindings(s), schemaFindings(s), untieredFindings(s), evictionFindings(s))
 	return gather(s.Name, append(found, controllerFindings(s, found)...))
 }
 
 func gather(name string, found []finding) []Problem {
-	kindOf := func(f finding) finding { return finding{severity: f.severity, cause: f.cause, predicate: f.predicate} }
+	kindOf := func(f finding) finding {
+		return finding{severity: f.severity, cause: f.cause, predicate: f.predicate, command: f.command}
+	}
 	var firsts []finding
 	places, topics := map[finding][]string{}, map[finding][]string{}
 	for _, f := range found {
@@ -65,9 +68,13 @@ func gather(name string, found []finding) []Problem {
 	problems := []Problem{}
 	for _, f := range firsts {
 		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
+		fix := cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))
+		if f.command != "" {
+			fix = strings.Replace(fix, "COMMAND", f.command, 1)
+		}
 		problems = append(problems, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
-			Fix:    cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))})
+			Fix:    fix})
 	}
 	trouble.Sort(problems)
 	return problems

@@ -102,7 +102,7 @@ func (c Cluster) isStarting(ctx context.Context) bool {
 
 func neededBy(p archivecall.Plan) (bytes int64) {
 	for _, t := range p.Topics {
-		if !t.Attached {
+		if !t.Attached && !t.Evicts {
 			bytes += t.Bytes * int64(t.Replicas)
 		}
 	}

@@ -47,6 +47,40 @@ func (b *Broker) Eviction(p *partition.Partition) Eviction {
 		"for the next retention check, which runs every %v (log.retention.check.interval.ms)", b.Settings().RetentionCheckInterval)}
 }
 
+// CopyBlocker returns why a tiered partition that a mirror or a restore fills evicts nothing until an operator acts. It
+// returns "" if eviction goes on by itself.
+func (b *Broker) CopyBlocker(p *partition.Partition) string {
+	image := b.newest.Load()
+	if !image.Archive().IsOwned() {
+		return "this cluster owns no archive"
+	}
+	if image.Tier(p.ID()) == nil { // The leader is about to create the record.
+		return ""
+	}
+	why := controller.EvictionBlocker(image, b.Settings(), p.ID())
+	if !why.Blocks() {
+		_, why = evictionLimit(image, p.ID())
+	}
+	switch {
+	case why.Cause == controller.NeedsOperator:
+		return why.Text
+	case !p.Config().Tiering.HasLimit():
+		return "neither local.retention.ms nor local.retention.bytes sets a limit"
+	}
+	return ""
+}
+
+// CopyBacklog returns how many bytes eviction will remove from the replicas here that mirrors and restores fill.
+func (b *Broker) CopyBacklog() (bytes int64) {
+	now := b.Confirmer().Stamp()
+	for _, p := range b.Partitions() {
+		if c := p.Config(); c.Copied && c.Tiering.Evicts() && b.CopyBlocker(p) == "" {
+			bytes += p.Tiered().Backlog(now)
+		}
+	}
+	return bytes
+}
+
 func blocker(cause controller.BlockerCause, format string, args ...any) controller.Blocker {
 	return controller.Blocker{Cause: cause, Text: fmt.Sprintf(format, args...)}
 }

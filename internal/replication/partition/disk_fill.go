@@ -2,6 +2,7 @@ package partition
 
 import (
 	"maps"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -10,8 +11,8 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// DiskFills tracks how full this broker's disk and its followers' disks are, for topics with retention.groups. A
-// nil *DiskFills reports that all disks have room. It is safe for concurrent use.
+// DiskFills tracks how full this broker's disk and its followers' disks are, for topics with retention.groups and
+// for copies of tiered topics. A nil *DiskFills reports that all disks have room. It is safe for concurrent use.
 type DiskFills struct {
 	room    datadir.Room
 	percent func() int
@@ -74,4 +75,23 @@ func (f *DiskFills) worst(brokers []kafka.BrokerID) groupretention.Fill {
 		worst = max(worst, others[id])
 	}
 	return worst
+}
+
+// followerRoom estimates the least usable space on the disks of the given followers. They report only a fill level, so a
+// disk over its limit is assumed to have a hundredth of this disk's size.
+func (f *DiskFills) followerRoom(brokers []kafka.BrokerID) int64 {
+	room := int64(math.MaxInt64)
+	if f == nil {
+		return room
+	}
+	others := *f.others.Load()
+	for _, id := range brokers {
+		if others[id] >= groupretention.NearlyFull {
+			return 0
+		}
+		if others[id] == groupretention.OverLimit {
+			room = f.Disk().Total / 100
+		}
+	}
+	return room
 }

@@ -10,8 +10,8 @@ import (
 
 // localRetention returns the limits of the local log. They evict nothing while tiering is switched off.
 func (t Tiered) localRetention() log.LocalRetention {
-	if c := t.p.config.Load().Tiering; c.Evicts() {
-		return log.LocalRetention{Ms: c.LocalMs, Bytes: c.LocalBytes}
+	if c := t.p.config.Load(); c.Tiering.Evicts() {
+		return log.LocalRetention{Ms: c.Tiering.LocalMs, Bytes: c.Tiering.LocalBytes, ByTimestamp: c.Copied}
 	}
 	return log.LocalRetention{Ms: -1, Bytes: -1}
 }
@@ -24,6 +24,18 @@ func (t Tiered) Due(now kafka.Timestamp, below kafka.Offset) (end kafka.Offset, 
 		return 0, 0
 	}
 	return t.p.log.DueForEviction(t.localRetention(), now, min(below, o.HighWatermark))
+}
+
+// Backlog returns how many bytes of this replica exceed the local retention, whether it leads or follows.
+func (t Tiered) Backlog(now kafka.Timestamp) int64 {
+	return t.p.log.BytesBeyond(t.localRetention(), now)
+}
+
+// FollowerRoom estimates how many bytes a copy may use on the fullest disk of the in-sync followers.
+func (t Tiered) FollowerRoom() int64 {
+	t.p.mu.Lock()
+	defer t.p.mu.Unlock()
+	return t.p.outward.fills.followerRoom(t.p.mu.term.ISR)
 }
 
 // IsRollDue reports whether the active segment has records beyond local.retention.ms, so that a retention check rolls it.

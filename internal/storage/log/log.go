@@ -45,6 +45,8 @@ type Config struct {
 	CopyEnd    kafka.Offset // see compaction.View
 
 	evicts bool // the retention settings are those of a LocalRetention
+	// byTimestamp is LocalRetention.ByTimestamp.
+	byTimestamp bool
 }
 
 // DefaultConfig has Kafka's defaults.

@@ -38,7 +38,11 @@ type Deleted struct {
 }
 
 func (s *segmentState) expiredLocked(c *Config, now kafka.Timestamp) bool {
-	return c.RetentionMs >= 0 && s.size > 0 && int64(now-s.ageFromLocked(now)) > c.RetentionMs
+	from := s.ageFromLocked(now)
+	if c.byTimestamp && s.maxTimestamp > 0 {
+		from = min(from, s.maxTimestamp)
+	}
+	return c.RetentionMs >= 0 && s.size > 0 && int64(now-from) > c.RetentionMs
 }
 
 // Retain takes the oldest segments out of the log: those below the log start,

@@ -11,10 +11,15 @@ import (
 )
 
 // LocalRetention holds local.retention.ms and local.retention.bytes. A negative value evicts nothing.
-type LocalRetention struct{ Ms, Bytes int64 }
+type LocalRetention struct {
+	Ms, Bytes int64
+	// ByTimestamp counts Ms from the records' timestamps, however long after them the records were appended. A copy of
+	// old records would otherwise stay on the disk as long as new records do.
+	ByTimestamp bool
+}
 
 func (r LocalRetention) config() *Config {
-	return &Config{RetentionMs: r.Ms, RetentionBytes: r.Bytes, evicts: true}
+	return &Config{RetentionMs: r.Ms, RetentionBytes: r.Bytes, evicts: true, byTimestamp: r.ByTimestamp}
 }
 
 // Evict removes the oldest segments that exceed the local retention and end at or below the offset `below`. The caller
@@ -37,8 +42,23 @@ func (l *Log) DueForEviction(r LocalRetention, now kafka.Timestamp, below kafka.
 	return end, bytes
 }
 
-// RollForEviction rolls the active segment if its first append is older than local.retention.ms. With the default
-// segment.ms of a week, a slow partition would otherwise evict nothing. Only the log's writer may call it.
+// BytesBeyond returns the size of the oldest segments that exceed the local retention. Unlike DueForEviction, it includes
+// the active segment, which RollForEviction will close.
+func (l *Log) BytesBeyond(r LocalRetention, now kafka.Timestamp) (bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	due := l.expendableLocked(r.config(), now, l.mu.end)
+	for _, d := range due {
+		bytes += d.Size
+	}
+	if s := l.activeLocked(); len(due) == len(l.mu.segments)-1 && s.end > l.mu.start && s.expiredLocked(r.config(), now) {
+		bytes += s.size
+	}
+	return bytes
+}
+
+// RollForEviction rolls the active segment if IsRollDue says so. With the default segment.ms of a week, a slow
+// partition would otherwise evict nothing. Only the log's writer may call it.
 func (l *Log) RollForEviction(r LocalRetention, now kafka.Timestamp) error {
 	if !l.IsRollDue(r, now) || !l.files.mayRoll() {
 		return nil
@@ -46,7 +66,8 @@ func (l *Log) RollForEviction(r LocalRetention, now kafka.Timestamp) error {
 	return l.Roll()
 }
 
-// IsRollDue reports whether the first append to the active segment is older than local.retention.ms.
+// IsRollDue reports whether the first append to the active segment is older than local.retention.ms. With
+// ByTimestamp, it is enough that all of the segment's records are.
 func (l *Log) IsRollDue(r LocalRetention, now kafka.Timestamp) bool {
 	if r.Ms < 0 {
 		return false
@@ -54,7 +75,7 @@ func (l *Log) IsRollDue(r LocalRetention, now kafka.Timestamp) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.activeLocked()
-	return s.size > 0 && s.oldLocked(&Config{SegmentMs: max(r.Ms, 1)}, now)
+	return s.size > 0 && s.oldLocked(&Config{SegmentMs: max(r.Ms, 1)}, now) || r.ByTimestamp && s.expiredLocked(r.config(), now)
 }
 
 // BytesFrom estimates the size of the records at and above an offset. A segment that contains the offset counts in
