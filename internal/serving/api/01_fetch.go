@@ -26,6 +26,7 @@ package api
 //     broker's id on a broker's.
 //   - A consumer that names its rack is sent to an in-sync follower there without
 //     replica.selector.class. A follower that is out of touch or out of sync sends it back (fetch_nearest.go).
+//   - A consumer that names its rack gets no leader hints (hints.go).
 //   - A reply that has records and leaves committed ones behind does not wait for
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets

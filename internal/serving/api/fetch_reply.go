@@ -152,7 +152,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
 		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
 	}
-	if b.version >= 16 && explains(out.Code) {
+	if f.takesHints() && explains(out.Code) {
 		if w.Key.Name == "" {
 			out.hint = b.hints.byID(w.Key.ID.TopicID, w.Key.ID.Partition)
 		} else {

@@ -35,6 +35,12 @@ func explains(code kafka.ErrorCode) bool {
 	return code == kafka.ErrNotLeaderOrFollower || code == kafka.ErrFencedLeaderEpoch
 }
 
+// takesHints reports whether a fetch response may name leaders. A consumer with a rack has to ask for metadata
+// instead: if a hint reaches librdkafka while it reads from a follower, it can stop fetching the partition for good.
+func (f *fetching) takesHints() bool {
+	return f.request.Header.Version >= 16 && (f.q.Rack == "" || f.reader.isReplica())
+}
+
 // byID says who leads a partition.
 func (h *hints) byID(id kafka.TopicID, index kafka.PartitionIndex) leaderHint {
 	return h.of(h.image.Served().TopicByID(id), index)

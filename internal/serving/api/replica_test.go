@@ -302,6 +302,19 @@ func TestHints_SayWhoLeads(t *testing.T) {
 	})
 }
 
+func TestHints_AreNotForConsumersWithARack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := threeBrokers(t)
+		q := fetchFrom(0, nil)
+		q.Version, q.Rack, q.Topics[0].TopicID = 16, "a", c.topic("t", 2, 3)
+		p := ask[*kmsg.FetchResponse](c.client(), q)
+		x := p.Topics[0].Partitions[0]
+		if x.ErrorCode != int16(kafka.ErrNotLeaderOrFollower) || x.CurrentLeader.LeaderID != -1 || len(p.Brokers) > 0 {
+			t.Errorf("%s, leader %+v, brokers %+v", kafka.ErrorCode(x.ErrorCode), x.CurrentLeader, p.Brokers)
+		}
+	})
+}
+
 // TestFetch_NearestFollower: a consumer in the rack of an in-sync follower that has
 // what it wants is sent there (KIP-392).
 func TestFetch_NearestFollower(t *testing.T) {
