@@ -99,11 +99,13 @@ func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask CallFunc[M
 // Read runs the read-only function `ask` on the state machine. The ticket completes with a value of type T once the
 // records that the result depends on are committed.
 func Read[M Machine[A], A, T any](s *Shard[M, A], w *purgatory.Waiter, ask func(m M) effect.Read[T]) *Ticket {
-	if _, code := s.enter(); code != kafka.ErrNone {
+	room, code := s.enter()
+	if code != kafka.ErrNone {
 		return Refused(w, code)
 	}
 	defer s.unlock()
 	t := s.ticketLocked(w)
+	s.beginLocked(room) // A read may depend on the time, as a filter by age does.
 	got := ask(s.mu.machine)
 	s.deferredUntilLocked(got.After).reply(t, got.Value)
 	return t

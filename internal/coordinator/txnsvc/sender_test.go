@@ -131,3 +131,18 @@ func TestSender_SendsNoMarkerOfAnEarlierLoad(t *testing.T) {
 		}
 	})
 }
+
+func TestList_MeasuresAgeAtTheRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newFixture(t)
+		o.commit() // The transaction stays unfinished, because no marker is delivered.
+		o.settle()
+		<-time.After(50 * time.Millisecond)
+		for age, want := range map[int64]int{40: 1, 5000: 0} {
+			filter, _, _ := txn.NewFilter(&wire.ListTransactionsRequest{DurationFilterMillis: age})
+			if list, code := o.List(t.Context(), filter); code != kafka.ErrNone || len(list) != want {
+				t.Errorf("older than %d ms: %v, %s; want %d", age, list, code, want)
+			}
+		}
+	})
+}
