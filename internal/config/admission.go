@@ -15,7 +15,6 @@ const (
 	principalKey     = "principal.builder.class"
 	validatorKey     = "sasl.oauthbearer.jwt.validator.class"
 	trustKey         = "ssl.trustmanager.algorithm"
-	overridesKey     = "max.connections.per.ip.overrides"
 	defaultClassOnly = "Kafka's default does what happens here anyway, and another class is refused"
 )
 
@@ -56,22 +55,10 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 			refuse(key, "a limit for one listener has no effect, so it would be open; remove the listener from listeners instead")
 		}
 	}
-	if HasZeroIPLimit(overridesKey, l.static[overridesKey]) {
-		refuse(overridesKey, ZeroIPLimitReason)
+	if _, err := ParseAddressLimits(l.static[AddressLimitsKey]); err != nil {
+		refuse(AddressLimitsKey, err.Error())
 	}
 	return append(refused, b.misspeltForListeners(origins)...)
-}
-
-// ZeroIPLimitReason is the error text for a setting that is rejected because HasZeroIPLimit is true.
-const ZeroIPLimitReason = "limits for single addresses have no effect, so an address with 0 would get in; deny it with an ACL " +
-	"(`holdfast acl create --help`) or a firewall"
-
-// HasZeroIPLimit reports whether the setting is max.connections.per.ip.overrides with a limit of 0 for some
-// address. Kafka would refuse every connection from that address.
-func HasZeroIPLimit(key, value string) bool {
-	return key == overridesKey && slices.ContainsFunc(splitList(value), func(item string) bool {
-		return isZero(item[strings.LastIndexByte(item, ':')+1:])
-	})
 }
 
 func isZero(text string) bool {

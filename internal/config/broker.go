@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,6 +78,7 @@ type Limits struct {
 	QueuedRequestBytes  int64 // memory for requests; -1: the broker chooses
 	Connections         int
 	ConnectionsPerIP    int
+	addressLimits       map[netip.Addr]int
 	ConnectionIdle      time.Duration
 	FetchBytesMax       int
 	FetchSessions       int
@@ -94,19 +96,18 @@ type TopicDefaults struct {
 
 // Upkeep is how often, and after how long.
 type Upkeep struct {
-	RetentionCheckInterval  time.Duration
-	ProducerIDExpiration    time.Duration
-	ProducerBytesMax        int64
-	ScrubBytesPerSecond     int64         // 0: never
-	ScrubInterval           time.Duration // from the beginning of one pass to the next
-	ProducerIDCheckInterval time.Duration
-	Cleaner                 Cleaner
+	RetentionCheckInterval time.Duration
+	ProducerIDExpiration   time.Duration
+	ProducerBytesMax       int64
+	ScrubBytesPerSecond    int64         // 0: never
+	ScrubInterval          time.Duration // from the beginning of one pass to the next
+	Cleaner                Cleaner
 }
 
 // Groups are the settings of consumer groups and of their internal topic.
 type Groups struct {
 	OffsetsPartitions        int
-	OffsetsReplicationFactor int // 0: as other topics
+	OffsetsReplicationFactor int // 0: the controller chooses
 	OffsetsSegmentBytes      int64
 	OffsetsRetention         time.Duration
 	OffsetsRetentionCheck    time.Duration
@@ -313,11 +314,13 @@ func limitsOf(v map[string]Value) Limits {
 	if !set {
 		slots = v["max.connections"]
 	}
+	addressLimits, _ := ParseAddressLimits(v[AddressLimitsKey].Text) // Invalid entries are refused when they are set.
 	return Limits{
 		RequestBytesMax:     int(v["socket.request.max.bytes"].Int),
 		QueuedRequestBytes:  v["queued.max.request.bytes"].Int,
 		Connections:         int(v["max.connections"].Int),
 		ConnectionsPerIP:    int(v["max.connections.per.ip"].Int),
+		addressLimits:       addressLimits,
 		ConnectionIdle:      connectionIdle(v["connections.max.idle.ms"].Int),
 		FetchBytesMax:       int(v["fetch.max.bytes"].Int),
 		FetchSessions:       int(slots.Int),
@@ -336,13 +339,12 @@ func (b *Broker) fill(v map[string]Value) {
 		DeleteTopics:      v["delete.topic.enable"].Bool,
 	}
 	b.Upkeep = Upkeep{
-		RetentionCheckInterval:  millis(v["log.retention.check.interval.ms"].Int),
-		ProducerIDExpiration:    millis(v["producer.id.expiration.ms"].Int),
-		ProducerBytesMax:        v["producer.state.max.bytes"].Int,
-		ScrubBytesPerSecond:     v["scrub.bytes.per.second"].Int,
-		ScrubInterval:           millis(v["scrub.interval.ms"].Int),
-		ProducerIDCheckInterval: millis(v["producer.id.expiration.check.interval.ms"].Int),
-		Cleaner:                 cleanerOf(v),
+		RetentionCheckInterval: millis(v["log.retention.check.interval.ms"].Int),
+		ProducerIDExpiration:   millis(v["producer.id.expiration.ms"].Int),
+		ProducerBytesMax:       v["producer.state.max.bytes"].Int,
+		ScrubBytesPerSecond:    v["scrub.bytes.per.second"].Int,
+		ScrubInterval:          millis(v["scrub.interval.ms"].Int),
+		Cleaner:                cleanerOf(v),
 	}
 	b.Groups = Groups{
 		OffsetsPartitions:        int(v["offsets.topic.num.partitions"].Int),

@@ -151,5 +151,19 @@ var changeableInKafka = map[string]bool{
 	"num.io.threads":                                 true,
 	"background.threads":                             true,
 	"max.connection.creation.rate":                   true,
-	"max.connections.per.ip.overrides":               true,
+}
+
+// unlistedInKafka are the ignored settings that Kafka 4.4 describes only where they are set. Tools guess a broker's
+// version from some of them.
+var unlistedInKafka = map[string]bool{
+	"auto.include.jmx.reporter":                true,
+	"broker.id.generation.enable":              true,
+	"compression.buffer.size":                  true,
+	"controlled.shutdown.max.retries":          true,
+	"controlled.shutdown.retry.backoff.ms":     true,
+	"inter.broker.protocol.version":            true,
+	"leader.imbalance.per.broker.percentage":   true,
+	"producer.id.expiration.check.interval.ms": true,
+	"reserved.broker.max.id":                   true,
+	"unclean.leader.election.interval.ms":      true,
 }

@@ -110,6 +110,8 @@ var brokerTable = []Key{
 		Doc: "The maximum number of open connections."},
 	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Rule: atLeast(1), Importance: Medium, Dynamic: true,
 		Doc: "The maximum number of open connections from one address."},
+	{Name: AddressLimitsKey, Type: String, Importance: Medium, Dynamic: true,
+		Doc: "Limits that replace max.connections.per.ip for single IP addresses, such as 10.0.0.7:100,10.0.0.8:0."},
 	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Rule: atLeast(-1), Importance: Medium,
 		Doc: "How long a connection may be silent before it is closed, at least a second; -1: for ever."},
 	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", Rule: atLeast(1024), Importance: Medium,
@@ -121,8 +123,6 @@ var brokerTable = []Key{
 		Doc: "How often retention checks for segments to delete."},
 	{Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", Rule: atLeast(1), Importance: Low, Dynamic: true,
 		Doc: "How long the state of a silent idempotent producer is kept, counted from its last append."},
-	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Rule: atLeast(1), Importance: Low,
-		Doc: "How often expired producers are removed."},
 	{Name: DropTimeoutKey, Type: Int, Default: "120000", Rule: atLeast(1000), Importance: Low,
 		Doc: "How long a partition must take writes again before a send that got a retriable error, and was not retried, counts as " +
 			"probably given up."},
@@ -144,8 +144,8 @@ var brokerTable = []Key{
 			"are catching up, where writes would halt without this broker."},
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", Rule: atLeast(1), Most: 1000, Importance: High,
 		Doc: "The partitions of the internal topic of consumer groups. It applies when the topic is created, at the first request of a group."},
-	{Name: "offsets.topic.replication.factor", Type: Short, Derived: "as default.replication.factor", Rule: between(1, 1<<15-1), Importance: High,
-		Doc: "The replication factor of the internal topic of consumer groups. It applies when the topic is created."},
+	{Name: "offsets.topic.replication.factor", Type: Short, Derived: internalFactor, Rule: between(1, 1<<15-1), Importance: High,
+		Doc: "The replication factor of the internal topic of consumer groups. With three or more brokers, an existing topic grows to it."},
 	{Name: "offsets.topic.segment.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
 		Doc: "The segment size of the internal topic of consumer groups. It applies when the topic is created."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", Rule: atLeast(1), Importance: High,
@@ -222,6 +222,9 @@ var brokerClusterTable = []Key{
 		Doc: "How often all leaders move back to the preferred replicas. They also do 30 s after a broker has come back, once in an " +
 			"interval for each broker. Partitions of __consumer_offsets wait until no group in them is rebalancing."},
 }
+
+// internalFactor describes the default replication factor of the internal topics.
+const internalFactor = "as default.replication.factor, but at least 3 with three or more brokers"
 
 // PartitionsMax is the largest number of partitions of one topic.
 const PartitionsMax = 100_000
@@ -302,7 +305,10 @@ var brokerIgnoredTable = keysOf(Low, []ignoredKey{
 	{"fetch.purgatory.purge.interval.requests", Int, "1000", "when waiting fetches are cleaned up", noJVM},
 	{"producer.purgatory.purge.interval.requests", Int, "1000", "when waiting produces are cleaned up", noJVM},
 	{"delete.records.purgatory.purge.interval.requests", Int, "1", "when waiting deletions are cleaned up", noJVM},
-	{"max.connections.per.ip.overrides", String, "", "limits of single addresses", "max.connections.per.ip applies to all of them"},
+	{"max.decompressed.message.bytes", Int, "2147483639", "the largest record after decompression", batchBounded},
+	{"log.remote.copy.lag.bytes", Long, "-1", "how many newer bytes an upload waits for", notTiered},
+	{"log.remote.copy.lag.ms", Long, "0", "how long an upload waits", notTiered},
+	{"producer.id.expiration.check.interval.ms", Int, "600000", "how often idle producers are expired", noTuning},
 	{"telemetry.max.bytes", Int, "1048576", "the largest report of client metrics", "a push has at most 256 KiB"},
 })
 
@@ -319,7 +325,8 @@ func keysOf(importance Importance, rows []ignoredKey) []Key {
 	keys := make([]Key, 0, len(rows))
 	for _, r := range rows {
 		keys = append(keys, Key{Name: r.name, Type: r.kind, Default: r.value, NoDefault: r.value == "", Importance: importance,
-			Dynamic: changeableInKafka[r.name], Sensitive: r.kind == Password, Ignored: r.why, Doc: "In Kafka: " + r.what + "."})
+			Dynamic: changeableInKafka[r.name], Sensitive: r.kind == Password, Deprecated: unlistedInKafka[r.name],
+			Ignored: r.why, Doc: "In Kafka: " + r.what + "."})
 	}
 	return keys
 }

@@ -54,7 +54,7 @@ func TestTables_EveryRowIsSound(t *testing.T) {
 	}
 }
 
-// Apache Kafka's TopicConfig has 35 settings; two more throttle replicas.
+// Apache Kafka's TopicConfig has 38 settings; two more throttle replicas.
 func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 	kafkas := `segment.bytes segment.ms segment.jitter.ms segment.index.bytes flush.messages flush.ms retention.bytes retention.ms
 		remote.storage.enable local.retention.ms local.retention.bytes remote.log.copy.disable remote.log.delete.on.disable max.message.bytes
@@ -62,9 +62,10 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 		cleanup.policy unclean.leader.election.enable min.insync.replicas compression.type compression.gzip.level compression.lz4.level
 		compression.zstd.level preallocate message.format.version message.timestamp.type message.timestamp.difference.max.ms
 		message.timestamp.before.max.ms message.timestamp.after.max.ms message.downconversion.enable
-		leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable`
+		leader.replication.throttled.replicas follower.replication.throttled.replicas errors.deadletterqueue.group.enable
+		max.decompressed.message.bytes remote.copy.lag.bytes remote.copy.lag.ms`
 	names := strings.Fields(kafkas)
-	if len(names) != 35+2 {
+	if len(names) != 38+2 {
 		t.Fatalf("the list has %d names", len(names))
 	}
 	for _, name := range names {

@@ -41,7 +41,7 @@ const IDExpirationKey = "transactional.id.expiration.ms"
 var coordinatorsTable = []Key{
 	{Name: "transaction.state.log.num.partitions", Type: Int, Default: "50", Importance: High,
 		Doc: "The partitions of the internal topic of transactions, 1,000 at most. It applies when the topic is created."},
-	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: "as the internal topic of consumer groups", Importance: High,
+	{Name: "transaction.state.log.replication.factor", Type: Short, Derived: internalFactor, Importance: High,
 		Doc: "The replication factor of the internal topic of transactions. It never has fewer replicas than that of consumer groups."},
 	{Name: "transaction.state.log.min.isr", Type: Int, Derived: "as min.insync.replicas", Importance: High,
 		Doc: "The min ISR of the internal topic of transactions, if that is more than it would have; at most its replicas. " +

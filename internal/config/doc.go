@@ -61,6 +61,7 @@
 //	issuer.go        whom an identity provider needs its certificate from
 //	min_isr_warning.go  settings with which every restart stops writes
 //	misspelt.go      settings that miss their listener
+//	ip_limits.go     connection limits of single addresses
 //	admission.go     ignored settings that would decide who gets in
 //	provider.go      placeholders, filled from files and the environment
 //	jaas.go          users in Java's login configuration

@@ -46,6 +46,9 @@ type Key struct {
 	PerListener bool
 	// Deprecated settings are listed only where somebody has set them.
 	Deprecated bool
+	// Fixed topic settings accept only their default, and are never stored: an older broker pauses retention for a
+	// topic with a setting that it does not know.
+	Fixed bool
 	// Broker lists, for a topic setting, the broker settings that give its default,
 	// the strongest first.
 	Broker []Synonym

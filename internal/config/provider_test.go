@@ -66,11 +66,11 @@ func TestProviders_NeverForAClient(t *testing.T) {
 	if err != nil || b.Partitions != 7 {
 		t.Fatal(b, err)
 	}
-	next := b.InForce(map[string]string{overridesKey: "${env:PW}"}, nil)
+	next := b.InForce(map[string]string{AddressLimitsKey: "${env:PW}"}, nil)
 	if invalid := next.InvalidSettings(); len(invalid) > 0 {
 		t.Fatal(invalid)
 	}
-	if text, _, _ := next.layers.lookup(overridesKey); text != "${env:PW}" {
+	if text, _, _ := next.layers.lookup(AddressLimitsKey); text != "${env:PW}" {
 		t.Errorf("a client's placeholder became %q", text)
 	}
 }

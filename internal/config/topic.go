@@ -76,10 +76,9 @@ type Topic struct {
 	DeleteRetentionMs                      int64
 	MinDirtyRatio                          float64
 
-	SegmentBytes  int64
-	SegmentMs     int64 // milliseconds, at least 1
-	SegmentJitter time.Duration
-	Preallocate   bool
+	SegmentBytes int64
+	SegmentMs    int64 // milliseconds, at least 1
+	Preallocate  bool
 
 	RetentionMs     int64 // milliseconds; -1 is without limit
 	RetentionBytes  int64 // -1 is without limit
@@ -215,7 +214,6 @@ func typedTopic(v map[string]Value) Topic {
 		MinDirtyRatio:      v["min.cleanable.dirty.ratio"].Double,
 		SegmentBytes:       v["segment.bytes"].Int,
 		SegmentMs:          v["segment.ms"].Int,
-		SegmentJitter:      millis(v["segment.jitter.ms"].Int),
 		Preallocate:        v["preallocate"].Bool,
 		Tiering:            typedTiering(v),
 		Unarchived:         !v[ArchiveEnableKey].Bool,

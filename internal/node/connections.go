@@ -7,10 +7,14 @@ import (
 
 // connectionChecks returns a health check if the broker is near or at a limit on connections.
 func (n *Node) connectionChecks() []admin.Check {
-	var u healthcheck.ConnectionUse
-	u.Open, u.OfOneAddress = n.server.CountConnections()
-	u.Limit, u.AddressLimit = n.connectionLimits()
-	u.LimitedByFiles = u.Limit < n.broker.Settings().Connections
+	settings := n.broker.Settings()
+	open, byAddress := n.server.CountConnections()
+	u := healthcheck.ConnectionUse{Open: open}
+	u.Limit, u.AddressLimit = n.connectionLimits("")
+	for ip, count := range byAddress {
+		u.AddAddress(count, settings.ConnectionsFrom(ip))
+	}
+	u.LimitedByFiles = u.Limit < settings.Connections
 	if c := healthcheck.Connections(u); c.Reason != "" {
 		return []admin.Check{c}
 	}
@@ -26,6 +30,6 @@ func (n *Node) openConnections() (list []admin.Connection, limit int) {
 	for _, c := range n.server.Connections() {
 		list = append(list, admin.Connection(c))
 	}
-	limit, _ = n.connectionLimits()
+	limit, _ = n.connectionLimits("")
 	return list, limit
 }

@@ -507,7 +507,7 @@ func (n *Node) limits() server.Limits {
 
 // connectionLimits are the settings of the moment: they can be changed while the
 // broker runs.
-func (n *Node) connectionLimits() (open, perIP int) {
+func (n *Node) connectionLimits(ip string) (open, perIP int) {
 	s := n.o.Config
 	if n.built.Load() {
 		s = n.broker.Settings()
@@ -516,7 +516,7 @@ func (n *Node) connectionLimits() (open, perIP int) {
 	if files := config.ConnectionsMax(vfs.OpenFiles(n.o.Env.FS), n.dir.Logs()); files > 0 {
 		open = min(open, files)
 	}
-	return open, s.ConnectionsPerIP
+	return open, s.ConnectionsFrom(ip)
 }
 
 func (n *Node) replicaLogs(q *wire.ReplicaLogsRequest) *wire.ReplicaLogsResponse {

@@ -286,7 +286,7 @@ func (n *Node) fillNetwork(v *admin.View) {
 		ClosedIdle: s.ClosedIdle.Load(), ClosedSlow: s.ClosedSlow.Load(), BadFrames: s.BadFrames.Load(),
 		BytesIn: s.BytesIn.Load(), BytesOut: s.BytesOut.Load(),
 		Handshakes: s.Handshakes.Load(), HandshakesFailed: s.HandshakesFailed.Load()}
-	limit, _ := n.connectionLimits()
+	limit, _ := n.connectionLimits("")
 	v.Network.Limit = int64(limit)
 	n.fillCertificates(v)
 }

@@ -89,6 +89,7 @@ func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice
 		kept = d.keepUnnamed(r.Resource, before, after)
 	}
 	if r.Resource.Type == meta.ResourceTopic {
+		maps.DeleteFunc(after, config.IsFixedDefault)
 		return kept, d.alterTopic(r.Resource, before, after)
 	}
 	return kept, d.alterBroker(r.Resource, before, after)

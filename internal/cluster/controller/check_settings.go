@@ -152,10 +152,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 	if err := config.ValidateBroker(set); err != nil {
 		return refusedSetting(err)
 	}
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		if config.HasZeroIPLimit(key, set[key]) {
-			return refuse(kafka.ErrInvalidConfig, "%s: %s", key, config.ZeroIPLimitReason)
-		}
+	if _, err := config.ParseAddressLimits(set[config.AddressLimitsKey]); err != nil {
+		return refuse(kafka.ErrInvalidConfig, "%s: %v", config.AddressLimitsKey, err)
 	}
 	for _, key := range append(config.FloorKeys(), config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey,
 		config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey,

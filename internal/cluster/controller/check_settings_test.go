@@ -78,7 +78,9 @@ func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 		}
 	}
 	for _, k := range config.TopicKeys() {
-		try("T", topic, k)
+		if !k.Fixed { // never stored
+			try("T", topic, k)
+		}
 	}
 	for _, k := range config.BrokerKeys() {
 		if k.Dynamic {
@@ -132,4 +134,22 @@ func TestSettings_NoContradictionWhileAnOlderReleaseMayReturn(t *testing.T) {
 	w.wantChange(kafka.ErrNone, cluster, "log.cleaner.max.compaction.lag.ms=50")
 	w.wantChange(kafka.ErrNone, topic, "retention.ms=-1")
 	w.wantChange(kafka.ErrInvalidConfig, other, "min.compaction.lag.ms=300")
+}
+
+// Release 0.4.0 does not know these settings, and would pause retention for a topic that had one.
+func TestSettings_FixedOnesAreAcceptedButNotStored(t *testing.T) {
+	w, r := newWorld(t, 1), meta.TopicResource("t")
+	w.mustDo(create(topic("t", 1, 1, "remote.copy.lag.ms", "0")))
+	created := w.image.Config(r)["remote.copy.lag.ms"]
+	w.wantChange(kafka.ErrNone, r, "remote.copy.lag.bytes=-1")
+	w.wantChange(kafka.ErrInvalidConfig, r, "max.decompressed.message.bytes=1000")
+	if altered := w.image.Config(r)["remote.copy.lag.bytes"]; created != "" || altered != "" {
+		t.Errorf("stored %q at the creation and %q at the change", created, altered)
+	}
+}
+
+func TestSettings_AddressLimitsAreChecked(t *testing.T) {
+	w := newWorld(t, 1)
+	w.wantChange(kafka.ErrNone, meta.ClusterResource(), "max.connections.per.ip.overrides=10.0.0.7:0")
+	w.wantChange(kafka.ErrInvalidConfig, meta.ClusterResource(), "max.connections.per.ip.overrides=a.example:5")
 }

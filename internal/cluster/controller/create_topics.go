@@ -102,6 +102,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
+	maps.DeleteFunc(overrides, config.IsFixedDefault)
 	d.pinDurability(t.Name, overrides)
 	tiering := tieringChange{name: t.Name, after: overrides, isCopy: !n.needsFloor}
 	tiering.pin(d)
@@ -204,6 +205,9 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 	usable := d.placement().usable()
 	if p.partitions == Default {
 		p.partitions = d.settings().Partitions
+	}
+	if t.Name == kafka.OffsetsTopic && p.factor == Default {
+		p.factor = defaultInternalFactor(d.settings(), usable)
 	}
 	if t.Name == kafka.TransactionsTopic {
 		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsReplicaCount(d.image), usable))

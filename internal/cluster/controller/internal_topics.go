@@ -161,20 +161,36 @@ func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 	return nil
 }
 
+// defaultInternalFactor returns the replication factor of an internal topic whose own factor is not set. From three
+// brokers on it is at least 3, because many clusters keep Kafka's default.replication.factor=1 and give each of
+// their real topics more.
+func defaultInternalFactor(s *config.Broker, brokers int) int {
+	const enough = 3
+	factor := s.EffectiveReplicationFactor(brokers)
+	if brokers >= enough {
+		return max(factor, enough)
+	}
+	return factor
+}
+
 // offsetsFactor returns the replication factor of __consumer_offsets for a cluster with the given number of
 // brokers.
 func offsetsFactor(s *config.Broker, brokers int) int {
 	if s.OffsetsReplicationFactor > 0 {
 		return s.OffsetsReplicationFactor
 	}
-	return s.EffectiveReplicationFactor(brokers)
+	return defaultInternalFactor(s, brokers)
 }
 
 // transactionsFactor returns the replication factor of __transaction_state. It is at least that of
 // __consumer_offsets, because many Kafka configuration files say 1, and a transaction's outcome must be as safe as
 // the offsets that it commits.
 func transactionsFactor(s *config.Broker, brokers int) int {
-	return max(s.Transactions.ReplicationFactor, offsetsFactor(s, brokers))
+	own := s.Transactions.ReplicationFactor
+	if own <= 0 {
+		own = min(defaultInternalFactor(s, brokers), brokers)
+	}
+	return max(own, offsetsFactor(s, brokers))
 }
 
 // offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its

@@ -56,3 +56,27 @@ func TestInternalTopics_AHigherMinISRCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestInternalTopics_HaveThreeReplicasUnlessTheirFactorIsSet(t *testing.T) {
+	const single, singleOffsets = "default.replication.factor=1", "offsets.topic.replication.factor=1"
+	for _, c := range []struct {
+		file                           []string
+		brokers, offsets, transactions int
+	}{
+		{[]string{single}, 2, 1, 1},
+		{[]string{single}, 4, 3, 3},
+		{[]string{"default.replication.factor=4"}, 4, 4, 4},
+		{[]string{single, singleOffsets}, 3, 1, 3},
+		{[]string{"default.replication.factor=3", singleOffsets}, 1, 1, 1},
+		{[]string{singleOffsets, "transaction.state.log.replication.factor=1"}, 3, 1, 1},
+	} {
+		w := newWorld(t, c.brokers)
+		w.config = fileOf(t, c.file...)
+		w.mustDo(controller.CreateOffsetsTopic(w.config))
+		w.mustDo(ownTopic)
+		offsets, transactions := w.first(kafka.OffsetsTopic).Replicas, w.first(kafka.TransactionsTopic).Replicas
+		if len(offsets) != c.offsets || len(transactions) != c.transactions {
+			t.Errorf("%+v: offsets are on %v, transactions on %v", c, offsets, transactions)
+		}
+	}
+}

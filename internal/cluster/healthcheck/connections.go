@@ -10,9 +10,17 @@ type ConnectionUse struct {
 	Open, Limit int
 	// LimitedByFiles is true if the limit of open files has lowered Limit below max.connections.
 	LimitedByFiles bool
-	// OfOneAddress is the largest number of connections from one address, and AddressLimit is
-	// max.connections.per.ip.
+	// OfOneAddress counts the connections of the address that is nearest to its limit. AddressLimit is that limit:
+	// max.connections.per.ip, or the address's override.
 	OfOneAddress, AddressLimit int
+}
+
+// AddAddress records an address if it is nearer to its limit than those before. An address with the limit 0 is
+// refused on purpose, and needs no warning.
+func (u *ConnectionUse) AddAddress(count, limit int) {
+	if limit > 0 && int64(count)*int64(u.AddressLimit) >= int64(u.OfOneAddress)*int64(limit) {
+		u.OfOneAddress, u.AddressLimit = count, limit
+	}
 }
 
 // Connections returns a problem if the broker refuses all new clients, and a warning if the broker is near a limit

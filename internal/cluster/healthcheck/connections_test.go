@@ -46,3 +46,13 @@ func TestHealth_ARelayedBrokerIsNotAbsent(t *testing.T) {
 		}
 	}
 }
+
+func TestConnections_TheAddressNearestToItsLimitCounts(t *testing.T) {
+	var u healthcheck.ConnectionUse
+	for count, limit := range map[int]int{50: 1000, 9: 10, 1: 0} {
+		u.AddAddress(count, limit)
+	}
+	if u.OfOneAddress != 9 || u.AddressLimit != 10 {
+		t.Errorf("%+v", u)
+	}
+}

@@ -27,6 +27,7 @@
 //
 // Deviations from Apache Kafka:
 //   - For some seconds after a change, members get a shorter heartbeat interval than the configured one.
+//   - The response to a join has no partitions yet, because a Job computes the target afterwards.
 //   - A group is Stable when every member owns its target. A member whose partitions did not change may have an
 //     older epoch.
 //   - An offset commit for a partition that another member owns is rejected. In a transaction, all offsets of the

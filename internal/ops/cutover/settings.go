@@ -51,10 +51,6 @@ func isHarmless(name, value string) bool {
 		return true
 	case config.GroupsKey, config.GroupsMaxKey: // these configs are copied at the promotion
 		return true
-	case "max.decompressed.message.bytes": // This case and the next match the defaults of Kafka 4.4.
-		return value == "2147483639"
-	case "remote.copy.lag.ms":
-		return value == "0"
 	case "min.insync.replicas":
 		return value == "1" || value == "2"
 	}

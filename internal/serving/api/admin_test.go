@@ -193,6 +193,19 @@ func TestDynamicBrokerSettings(t *testing.T) {
 		if _, _, err := third.read(); err == nil {
 			t.Error("max.connections: the third is answered")
 		}
+		set("max.connections", "100")
+		set("max.connections.per.ip", "1")
+		set("max.connections.per.ip.overrides", "10.0.0.7:2,10.0.0.8:0")
+		for ip, limit := range map[string]int{"10.0.0.7": 2, "10.0.0.8": 0, "10.0.0.9": 1} {
+			for i := range limit + 1 {
+				next := l.dialFrom(ip)
+				t.Cleanup(func() { _ = next.c.Close() })
+				next.send(apiVersions())
+				if _, _, err := next.read(); (err == nil) != (i < limit) {
+					t.Errorf("connection %d from %s, whose limit is %d: %v", i+1, ip, limit, err)
+				}
+			}
+		}
 	})
 }
 

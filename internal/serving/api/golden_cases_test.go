@@ -650,6 +650,10 @@ var differences = append([]difference{
 	{"19_topics", "defaults", "Topics[v].Configs[balance.continuous.exclude", "ours"},
 	{"19_topics", "defaults", "Topics[v].Configs[leader.racks", "ours"},
 	{"19_topics", "defaults", "Topics[v].Configs[retention.groups", "ours"},
+	{"32_describe_configs", "", "Resources[t].Configs[max.decompressed.", "Kafka has it from 4.4 on"},
+	{"32_describe_configs", "", "Resources[t].Configs[remote.copy.lag.", "Kafka has it from 4.4 on"},
+	{"19_topics", "defaults", "Topics[v].Configs[max.decompressed.", "Kafka has it from 4.4 on"},
+	{"19_topics", "defaults", "Topics[v].Configs[remote.copy.lag.", "Kafka has it from 4.4 on"},
 	{"19_topics", "defaults", "Topics[v].Configs[errors.deadletterqueue.", "Kafka has it from 4.4 on"},
 	{"19_topics", "defaults", "Topics[v].Configs[min.insync.replicas].Source", noELR},
 	{"19_topics", "defaults", "Topics[v].TopicID", "what was only validated has no id"},
@@ -667,7 +671,7 @@ func brokerDifferences() (out []difference) {
 			`share.coordinator.state.topic. log.flush.interval.m max.connections] ` +
 			`max.incremental.fetch.session.cache.slots] min.insync.replicas] security.providers]`},
 		{"no Java class is a default", `remote.log.metadata.manager.class.name]`},
-		{"unset rather than empty", `kafka.metrics.reporters] max.connections.per.ip.overrides]`},
+		{"unset rather than empty", `kafka.metrics.reporters]`},
 		{"a class by its meaning", `authorizer.class.name] replica.selector.class]`},
 	} {
 		for _, name := range strings.Fields(row.names) {

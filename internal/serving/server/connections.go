@@ -1,6 +1,7 @@
 package server
 
 import (
+	"maps"
 	"strings"
 	"time"
 
@@ -56,13 +57,9 @@ func (s *Server) Connections() []Connection {
 	return list
 }
 
-// CountConnections returns the numbers that are compared with max.connections and max.connections.per.ip: all open
-// connections, and the most that come from one address.
-func (s *Server) CountConnections() (open, mostOfOneAddress int) {
+// CountConnections returns the number of open connections, in all and by address.
+func (s *Server) CountConnections() (open int, byAddress map[string]int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, n := range s.mu.perIP {
-		mostOfOneAddress = max(mostOfOneAddress, n)
-	}
-	return len(s.mu.conns), mostOfOneAddress
+	return len(s.mu.conns), maps.Clone(s.mu.perIP)
 }

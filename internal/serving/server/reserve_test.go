@@ -29,7 +29,7 @@ func TestServer_TheReserveOutlastsALoweredLimit(t *testing.T) {
 			limits := server.DefaultLimits()
 			limits.BrokerReserve = 2
 			w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: limits, Log: slog.New(slog.DiscardHandler),
-				Connections: func() (int, int) { return int(open.Load()), int(perIP.Load()) }})
+				Connections: func(string) (int, int) { return int(open.Load()), int(perIP.Load()) }})
 			defer w.stop()
 			l, err := w.net.Listen("broker:9092")
 			if err != nil {
@@ -85,7 +85,7 @@ func TestServer_TheReserveGrowsWithTheCluster(t *testing.T) {
 		w := &world{net: vnet.NewMem(&clock.Wall{}, 1), echo: &echo{}, wall: &clock.Wall{}}
 		w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: server.DefaultLimits(),
 			Log:         slog.New(slog.DiscardHandler),
-			Connections: func() (int, int) { return 1, 1000 }, Members: func() int { return 100 }})
+			Connections: func(string) (int, int) { return 1, 1000 }, Members: func() int { return 100 }})
 		defer w.stop()
 		l, err := w.net.Listen("broker:9092")
 		if err != nil {

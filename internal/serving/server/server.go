@@ -109,10 +109,10 @@ type Options struct {
 	Clock   clock.Clock
 	Limits  Limits
 	Log     *slog.Logger
-	// Connections tells how many connections may be open now, in all and from one
+	// Connections tells how many connections may be open now, in all and from the given
 	// address, where a running broker can be told otherwise; nil: as in Limits. It
 	// never waits.
-	Connections func() (open, perIP int)
+	Connections func(ip string) (open, perIP int)
 	// Members is how many brokers the cluster has, with which the reserve grows; nil: it does not. It never waits.
 	Members func() int
 	// Admits reports whether another connection may come from an address now, and counts it;
@@ -124,11 +124,11 @@ type Options struct {
 	Accepted *atomic.Uint64
 }
 
-func (o *Options) connections() (open, perIP int) {
+func (o *Options) connections(ip string) (open, perIP int) {
 	if o.Connections == nil {
 		return o.Limits.Connections, o.Limits.ConnectionsPerIP
 	}
-	return o.Connections()
+	return o.Connections(ip)
 }
 
 // Stats counts what the server saw since it started.
@@ -253,7 +253,7 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	}
 	c := newConn(s, nc, listener)
 	c.ip = ip
-	open, perIP := s.o.connections()
+	open, perIP := s.o.connections(ip)
 	many := s.o.Admits != nil && !s.o.Admits(ip)
 	s.mu.Lock()
 	refused := ""
@@ -275,7 +275,7 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	case full && min(len(s.mu.conns)-open, s.mu.reserve.taken) >= s.reserveSize():
 		refused = fmt.Sprintf("max.connections is %d", open)
 	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.perIP[ip]) >= s.reserveSize():
-		refused = fmt.Sprintf("max.connections.per.ip is %d", perIP)
+		refused = fmt.Sprintf("max.connections.per.ip is %d for this address", perIP)
 	default:
 		c.reserved = full || fullForIP || many
 		if c.reserved {

@@ -50,7 +50,7 @@ func newMenu(level Level, excluded []string) *Menu {
 	for _, k := range keys {
 		c := choice{k.Name, validValues(k)}
 		isSpared := slices.ContainsFunc(excluded, func(text string) bool { return strings.Contains(k.Name, text) })
-		if isSpared || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
+		if isSpared || k.Fixed || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
 			continue
 		}
 		m.all = append(m.all, c)

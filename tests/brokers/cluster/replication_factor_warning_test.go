@@ -16,7 +16,7 @@ import (
 func TestFewCopies_TheLogWarns(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 1, Settings: []string{"default.replication.factor", "1",
-			"offsets.topic.num.partitions", "1", "auto.create.topics.enable", "true"}})
+			"offsets.topic.replication.factor", "1", "offsets.topic.num.partitions", "1", "auto.create.topics.enable", "true"}})
 		said := &logtest.Buffer{}
 		for _, b := range f.Brokers {
 			b.Log = said
