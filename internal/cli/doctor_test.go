@@ -158,8 +158,6 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.fixAndVerify("careless", "no-acks")
 }
 
-// A group has committed the offset just before the final transaction marker. The aging marker must not be reported
-// as an unread record.
 func TestDoctor_EstimatesAReplacement(t *testing.T) {
 	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3})
 	p.run("topic create orders").want(t, 0)
@@ -176,6 +174,8 @@ func TestDoctor_EstimatesAReplacement(t *testing.T) {
 	})
 }
 
+// A group has committed the offset just before the final transaction marker. The aging marker must not be reported
+// as an unread record.
 func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"offsets.topic.num.partitions=1",
 		"transaction.state.log.num.partitions=1", "log.retention.check.interval.ms=3600000"}})
@@ -191,7 +191,8 @@ func TestDoctor_AMarkerIsNoUnreadRecord(t *testing.T) {
 
 func TestDoctor_OtherBrokersAreNotCalledSafe(t *testing.T) {
 	_, addr := fake(t, "t")
-	hf(t, "", "doctor", "-b", addr).want(t, 10, "UNKNOWN", "not Holdfast's", "its setting durability is not known")
+	hf(t, "", "doctor", "-b", addr).want(t, 10, "UNKNOWN", "not Holdfast's", "its setting durability is not known",
+		"The time to replace a lost broker is not known")
 }
 
 // If a __consumer_offsets partition has no leader, ListGroups omits its groups without an error. The doctor must

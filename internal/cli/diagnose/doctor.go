@@ -67,10 +67,13 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	r := risk.Assess(facts)
 	r.ThreeDisks = risk.ChanceOfThree(facts)
 	if len(topics) == 0 {
-		r.Replacement = doctor.SlowestReplacement(ctx, a.Conn, facts)
+		if r.Replacement, err = doctor.SlowestReplacement(ctx, a.Conn, facts); err != nil {
+			r.NoEstimate = err.Error()
+		}
 	}
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
-		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks, "slowest_replacement": r.Replacement}}
+		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks, "slowest_replacement": r.Replacement,
+		"replacement_unknown": r.NoEstimate}}
 	for i := range r.Topics {
 		rows = append(rows, &r.Topics[i])
 	}

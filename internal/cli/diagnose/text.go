@@ -54,6 +54,9 @@ func text(report *risk.Report, whole bool) string {
 	if report.Replacement != nil {
 		writeReplacement(&out, report.Replacement)
 	}
+	if report.NoEstimate != "" {
+		fmt.Fprintf(&out, "\nThe time to replace a lost broker is not known: %s.\n", report.NoEstimate)
+	}
 	writeUnknown(&out, r, whole)
 	fmt.Fprintf(&out, "\nAssumed: %s.\n", strings.Join(r.Assumed, "; "))
 	return out.String()

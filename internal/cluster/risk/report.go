@@ -188,9 +188,11 @@ type Report struct {
 	// ThreeDisks is nil unless the caller sets it to the result of ChanceOfThree.
 	ThreeDisks *Chance `json:"three_lost_disks,omitempty"`
 	// Replacement is nil unless the caller sets it to the result of SlowestReplacement. It does not affect Level.
-	Replacement *Replacement  `json:"slowest_replacement,omitempty"`
-	Assumed     []string      `json:"assumed"` // Assumed lists the assumptions that no broker can verify.
-	Topics      []TopicReport `json:"topics"`  // Topics is in the same order as the topics in the input.
+	Replacement *Replacement `json:"slowest_replacement,omitempty"`
+	// NoEstimate says why Replacement could not be estimated.
+	NoEstimate string        `json:"replacement_unknown,omitempty"`
+	Assumed    []string      `json:"assumed"` // Assumed lists the assumptions that no broker can verify.
+	Topics     []TopicReport `json:"topics"`  // Topics is in the same order as the topics in the input.
 }
 
 // Topic returns the report of the named topic, or nil if there is none.

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,9 +19,9 @@ import (
 // estimateTimeout keeps a broker that hangs from delaying the findings, which matter more than the estimate.
 const estimateTimeout = 3 * time.Second
 
-// SlowestReplacement estimates how long replacing a dead broker would take. It returns nil if the brokers tell no sizes,
-// or no move.bytes.per.second. If their values of that setting differ, the lowest counts.
-func SlowestReplacement(ctx context.Context, a *ops.Conn, facts risk.Cluster) *risk.Replacement {
+// SlowestReplacement estimates how long replacing a dead broker would take. It returns nil if there is nothing to copy.
+// If the brokers' values of move.bytes.per.second differ, the lowest counts.
+func SlowestReplacement(ctx context.Context, a *ops.Conn, facts risk.Cluster) (*risk.Replacement, error) {
 	ctx, cancel := clock.Within(ctx, a.Clock, estimateTimeout)
 	defer cancel()
 	var running []int32
@@ -38,9 +39,18 @@ func SlowestReplacement(ctx context.Context, a *ops.Conn, facts risk.Cluster) *r
 		}
 	}
 	if len(rates) == 0 {
-		return nil
+		return nil, fmt.Errorf("no broker reported %s, which needs DESCRIBE_CONFIGS on the cluster", config.MoveRateKey)
 	}
-	return risk.SlowestReplacement(facts, partitionSizes(ctx, adm, nil), slices.Min(rates))
+	sizes := partitionSizes(ctx, adm, nil)
+	for i := range facts.Topics {
+		topic := &facts.Topics[i]
+		for _, p := range topic.Partitions {
+			if _, told := sizes[kafka.TopicPartition{Topic: topic.Name, Partition: p.Index}]; !told && len(p.Replicas) > 1 {
+				return nil, fmt.Errorf("no broker reported the size of partition %d of %s", p.Index, topic.Name)
+			}
+		}
+	}
+	return risk.SlowestReplacement(facts, sizes, slices.Min(rates)), nil
 }
 
 // partitionSizes returns the size of each partition's largest replica, for all partitions if `set` is nil. A partition
