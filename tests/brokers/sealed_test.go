@@ -90,7 +90,7 @@ func (r *wireRig) connect(sealed bool) *peer.Client {
 		Self: func() auth.Identity { return self }})
 	r.t.Cleanup(peers.Close)
 	peers.SetAddress(id.NodeID, r.node.Listeners()[0].Address)
-	return peers.Client(id.NodeID)
+	return peers.ForSession(id.NodeID, 0)
 }
 
 // fetch reads records of the topic from an offset on.

@@ -173,10 +173,7 @@ func (p *Peers) Learned() map[kafka.BrokerID]string {
 	return maps.Clone(p.mu.places.proven)
 }
 
-// Client speaks with a broker for the purpose of fetching data.
-func (p *Peers) Client(broker kafka.BrokerID) *Client { return p.For(broker, Data) }
-
-// ForSession is like Client, with one connection for each fetch session. Sessions are numbered from 0.
+// ForSession returns the client that fetches from a broker. Each fetch session, numbered from 0, has its own connection.
 func (p *Peers) ForSession(broker kafka.BrokerID, session int) *Client {
 	return p.client(linkKey{broker: broker, purpose: Data, session: session})
 }

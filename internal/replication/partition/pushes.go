@@ -17,8 +17,8 @@ import (
 // Pusher sends a leader's batches to one follower. Its methods are called under the partition's lock, so they must
 // not block or call back into the partition.
 type Pusher interface {
-	// Ready reports whether the stream is open and keeps up, so that it can take another partition. It has a closed
-	// stream opened.
+	// Ready reports whether the stream is open and keeps up, so that it can take another partition. If the stream is
+	// closed, Ready begins to open it.
 	Ready() bool
 	// Begin starts pushing the partition to a follower that has all records below at.From. It returns false if the
 	// stream to the follower is not open.

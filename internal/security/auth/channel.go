@@ -89,13 +89,9 @@ func (c *Channel) Seal(dst, plain []byte) []byte {
 	return c.out.aead.Seal(dst, nonce, plain, nil)
 }
 
-// Open opens the first chunk of what has come and tells how many bytes it took; none
-// while it is not whole. plain stands in its place in b. After ErrAltered nothing
-// opens any more.
-func (c *Channel) Open(b []byte) (plain []byte, used int, err error) { return c.OpenInto(nil, b) }
-
-// OpenInto is like Open, but decrypts into the start of dst if the chunk fits there, which saves a copy.
-func (c *Channel) OpenInto(dst, b []byte) (plain []byte, used int, err error) {
+// Open decrypts the first chunk of b, and returns how many bytes of b that took: none while the chunk is incomplete.
+// plain is at the start of dst if it fits there, which saves a copy, and otherwise in b. After ErrAltered, every call fails.
+func (c *Channel) Open(dst, b []byte) (plain []byte, used int, err error) {
 	if c.in.broken {
 		return nil, 0, ErrAltered
 	}

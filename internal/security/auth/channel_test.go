@@ -79,7 +79,7 @@ func (w worse) relay() (deliveries int, err error) {
 			end, got, trace := end, slices.Clone(got), fmt.Sprintf("%s %d", trace, i)
 			in := slices.Concat(pending, chunk)
 			for {
-				plain, used, err := end.Open(in)
+				plain, used, err := end.Open(nil, in)
 				if w.after != nil {
 					w.after(&end.in)
 				}
@@ -164,7 +164,7 @@ func TestChannel_IsThereWhenOneSideWantsIt(t *testing.T) {
 			continue
 		}
 		for _, way := range [][2]*Channel{{a, b}, {b, a}} {
-			if got, _, err := way[1].Open(way[0].Seal(nil, []byte("hello"))); string(got) != "hello" || err != nil {
+			if got, _, err := way[1].Open(nil, way[0].Seal(nil, []byte("hello"))); string(got) != "hello" || err != nil {
 				t.Errorf("got %q, %v", got, err)
 			}
 		}
@@ -183,7 +183,7 @@ func TestChannel_ChangesItsKeys(t *testing.T) {
 		if bytes.Equal(sealed, old) {
 			t.Error("a key and a nonce were used again")
 		}
-		if got, _, err := b.Open(sealed); string(got) != "text" || err != nil {
+		if got, _, err := b.Open(nil, sealed); string(got) != "text" || err != nil {
 			t.Fatalf("chunk %d: %q, %v", i, got, err)
 		}
 	}
@@ -203,12 +203,12 @@ func FuzzChannelOpen(f *testing.F) {
 		_, b := worse{}.connect(1)
 		var got []string
 		for start, end := 0, 0; ; {
-			plain, used, err := b.Open(in[start:end])
+			plain, used, err := b.Open(nil, in[start:end])
 			switch {
 			case err != nil && (!errors.Is(err, ErrAltered) || used > 0 || plain != nil):
 				t.Fatalf("%q, %d, %v", plain, used, err)
 			case err != nil:
-				if _, _, again := b.Open(in[end:]); again == nil {
+				if _, _, again := b.Open(nil, in[end:]); again == nil {
 					t.Fatal("it goes on after a failure")
 				}
 				return
@@ -232,7 +232,7 @@ func BenchmarkChannel(b *testing.B) {
 	buf := make([]byte, SealedMax)
 	b.SetBytes(ChunkMax)
 	for b.Loop() {
-		if _, _, err := two.Open(one.Seal(buf[:0], buf[ChunkHead:ChunkHead+ChunkMax])); err != nil {
+		if _, _, err := two.Open(nil, one.Seal(buf[:0], buf[ChunkHead:ChunkHead+ChunkMax])); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -43,9 +43,9 @@ func New(nc net.Conn, channel *auth.Channel) *Conn {
 const bufferFirst = 1 << 10
 
 const (
-	// batchChunks is how many chunks one system call moves. More would no longer fit into a processor's cache.
+	// batchChunks is how many chunks one system call moves. They should fit into a processor's cache.
 	batchChunks = 4
-	// BatchBytes is the size of a write that costs the least for each byte.
+	// BatchBytes is the largest write that takes one system call.
 	BatchBytes = batchChunks * auth.ChunkMax
 )
 
@@ -147,7 +147,7 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 	n = copy(p, c.plain)
 	c.plain = c.plain[n:]
 	for n < len(p) {
-		plain, used, err := c.channel.OpenInto(p[n:], c.in[c.start:c.end])
+		plain, used, err := c.channel.Open(p[n:], c.in[c.start:c.end])
 		c.start += used
 		switch {
 		case len(plain) > len(p)-n:
