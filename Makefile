@@ -8,9 +8,7 @@ PLATFORMS ?=
 PREFIX ?= /usr/local
 BASE ?= HEAD
 
-# Every target compiles as the release does, so that one build cache serves them all. Without the
-# symbols for debuggers the compiler makes the same code in a sixth less time. tools/dist/build.go has the same flags.
-AS_RELEASED := -trimpath -gcflags=all=-dwarf=false
+AS_RELEASED := $(shell tools/goflags)
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out $(AS_RELEASED),$(shell go env GOFLAGS)) $(AS_RELEASED)
 
@@ -51,10 +49,10 @@ build: ## bin/holdfast, static; for a debugger use go build
 dev: build ## build and start three durable brokers, with nothing to configure; ARGS="--brokers 1" adds flags
 	@exec bin/holdfast dev $(ARGS)
 
-test: ## unit, model and crash tests, fuzz seeds, and a few tests of whole brokers
+test: ## the broker's unit, model and crash tests, fuzz seeds, and a few tests of whole brokers
 	@$(ROOMIER) .ci/test quick $(PURE)
 
-test-slow: ## the tests that .ci/slow lists: whole brokers, commands, worlds and long sweeps
+test-slow: ## the tests that .ci/slow lists: whole brokers, commands, the console, worlds and long sweeps
 	@$(ROOMIER) .ci/test slow $(PURE)
 
 test-all: ## test and test-slow; HOLDFAST_RIG_FULL=1 gives the sweeps their full size

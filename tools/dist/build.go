@@ -20,7 +20,7 @@ type program struct {
 // goCommand is go build or go run in the repository. The environment's own settings for Go builds do not count:
 // they would change the bytes. The flags are those of the Makefile, whose build cache it shares.
 func (r *release) goCommand(p platform, verb string, args ...string) *exec.Cmd {
-	cmd := exec.Command("go", append([]string{verb, "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false"}, args...)...)
+	cmd := exec.Command("go", append([]string{verb, "-buildvcs=false"}, args...)...)
 	cmd.Dir = r.root
 	for _, line := range os.Environ() {
 		name, _, _ := strings.Cut(line, "=")
@@ -30,7 +30,7 @@ func (r *release) goCommand(p platform, verb string, args ...string) *exec.Cmd {
 			cmd.Env = append(cmd.Env, line)
 		}
 	}
-	cmd.Env = append(cmd.Env, "CGO_ENABLED=0", "GOWORK=off", "GOOS="+p.os, "GOARCH="+p.arch)
+	cmd.Env = append(cmd.Env, "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS="+r.goflags, "GOOS="+p.os, "GOARCH="+p.arch)
 	return cmd
 }
 

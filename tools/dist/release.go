@@ -24,6 +24,7 @@ type release struct {
 	notices map[string]string // licences by module and version
 
 	consoleLicences string // of the libraries in its pages
+	goflags         string // what tools/goflags prints
 }
 
 // file is one file of an archive, or a directory, whose path ends in a slash.
@@ -41,6 +42,9 @@ func newRelease(work string) (*release, error) {
 		return nil, err
 	}
 	r := &release{root: root, work: work, notices: map[string]string{}}
+	if r.goflags, err = command(root, "sh", "tools/goflags"); err != nil {
+		return nil, err
+	}
 	said, err := command(root, "git", "log", "-1", "--format=%H %ct")
 	if err != nil {
 		return nil, err
