@@ -1,7 +1,9 @@
-//go:build !race && !invariants
+//go:build !race
 
 package invariant
 
-// ExpensiveEnabled tells whether Expensive runs its checks. It is a constant,
-// so that code behind it costs nothing where it is false.
-const ExpensiveEnabled = false
+// expensive is set by the linker's flag -X. A build tag would compile every package above this one a second time.
+var expensive string
+
+// ExpensiveEnabled tells whether Expensive runs its checks.
+var ExpensiveEnabled = expensive == "on"

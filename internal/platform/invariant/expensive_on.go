@@ -1,7 +1,6 @@
-//go:build race || invariants
+//go:build race
 
 package invariant
 
-// ExpensiveEnabled tells whether Expensive runs its checks. It is a constant,
-// so that code behind it costs nothing where it is false.
+// ExpensiveEnabled tells whether Expensive runs its checks.
 const ExpensiveEnabled = true
