@@ -55,7 +55,7 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 			refuse(key, "a limit for one listener has no effect, so it would be open; remove the listener from listeners instead")
 		}
 	}
-	if _, err := ParseAddressLimits(l.static[AddressLimitsKey]); err != nil {
+	if err := CheckAddressLimits(l.static[AddressLimitsKey]); err != nil {
 		refuse(AddressLimitsKey, err.Error())
 	}
 	return append(refused, b.misspeltForListeners(origins)...)

@@ -314,7 +314,7 @@ func limitsOf(v map[string]Value) Limits {
 	if !set {
 		slots = v["max.connections"]
 	}
-	addressLimits, _ := ParseAddressLimits(v[AddressLimitsKey].Text) // Invalid entries are refused when they are set.
+	addressLimits, _ := parseAddressLimits(v[AddressLimitsKey].Text) // warnAddressLimits reports the skipped entries.
 	return Limits{
 		RequestBytesMax:     int(v["socket.request.max.bytes"].Int),
 		QueuedRequestBytes:  v["queued.max.request.bytes"].Int,

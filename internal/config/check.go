@@ -87,6 +87,7 @@ func check(s Sources, env []string) []Finding {
 		if f.Verdict == VerdictAccepted {
 			warnMinISR(&f, final)
 			warnReplicaFetch(&f)
+			warnAddressLimits(&f)
 		}
 		cost := unsafeCost(s, final)
 		if cost == "" || f.Verdict == VerdictIgnored {

@@ -1,7 +1,7 @@
 package config
 
 import (
-	"fmt"
+	"errors"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -10,24 +10,44 @@ import (
 // AddressLimitsKey is the setting that replaces max.connections.per.ip for single addresses.
 const AddressLimitsKey = "max.connections.per.ip.overrides"
 
-// ParseAddressLimits parses the value of AddressLimitsKey. It returns the valid entries even with an error, because
-// older versions stored the setting unchecked. For the same reason the key has no Rule: a stored value that breaks
-// a Rule pauses retention.
-func ParseAddressLimits(text string) (limits map[netip.Addr]int, err error) {
+// parseAddressLimits parses the value of AddressLimitsKey, and returns the entries that it skips. The key has no Rule,
+// because older versions stored it unchecked, and a stored value that breaks a Rule pauses retention.
+func parseAddressLimits(text string) (limits map[netip.Addr]int, skipped []string) {
 	limits = map[netip.Addr]int{}
-	for i, entry := range splitList(text) {
+	for _, entry := range splitList(text) {
 		colon := strings.LastIndexByte(entry, ':')
 		addresses := limitedAddresses(strings.Trim(entry[:max(colon, 0)], " []"))
 		limit, badCount := strconv.ParseUint(strings.TrimSpace(entry[colon+1:]), 10, 31)
 		if len(addresses) == 0 || badCount != nil {
-			err = fmt.Errorf("entry %d must be an IP address and a count, such as 10.0.0.7:100; host names are not resolved", i+1)
+			skipped = append(skipped, entry)
 			continue
 		}
 		for _, address := range addresses {
 			limits[address] = int(limit)
 		}
 	}
-	return limits, err
+	return limits, skipped
+}
+
+// CheckAddressLimits refuses a value of AddressLimitsKey that is meant to keep a host out, but would not.
+func CheckAddressLimits(text string) error {
+	_, skipped := parseAddressLimits(text)
+	for _, entry := range skipped {
+		if isZero(entry[strings.LastIndexByte(entry, ':')+1:]) {
+			return errors.New("host names are not resolved, so a host with the limit 0 would get in; give its IP address")
+		}
+	}
+	return nil
+}
+
+// warnAddressLimits adds a warning to the finding `f` if it is about AddressLimitsKey, and some entries have no effect.
+func warnAddressLimits(f *Finding) {
+	if f.Key != AddressLimitsKey {
+		return
+	}
+	if _, skipped := parseAddressLimits(f.Value); len(skipped) > 0 {
+		f.Text = "warning: some entries are ignored; host names are not resolved, so write each like 10.0.0.7:100"
+	}
 }
 
 func limitedAddresses(host string) []netip.Addr {

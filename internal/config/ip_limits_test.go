@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -19,15 +20,22 @@ func TestAddressLimits_ReplaceTheGeneralLimit(t *testing.T) {
 	}
 }
 
+func TestAddressLimits_AHostNameIsAcceptedWithAWarning(t *testing.T) {
+	got := Check([]Setting{{Key: AddressLimitsKey, Value: "a.example:5,10.0.0.7:0"}})[0]
+	if got.Verdict != VerdictAccepted || !strings.Contains(got.Text, "host names are not resolved") {
+		t.Errorf("%+v", got)
+	}
+}
+
 func FuzzParseAddressLimits(f *testing.F) {
 	for _, seed := range []string{"10.0.0.7:100,[::1]:0", "localhost:1", ":", "7", "::1:-1"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		limits, _ := ParseAddressLimits(text) // Valid entries are returned even with an error.
+		limits, _ := parseAddressLimits(text)
 		for address, limit := range limits {
-			if again, err := ParseAddressLimits(fmt.Sprintf("%s:%d", address, limit)); err != nil || again[address] != limit {
-				t.Errorf("%s:%d parses as %v, %v", address, limit, again, err)
+			if again, skipped := parseAddressLimits(fmt.Sprintf("%s:%d", address, limit)); skipped != nil || again[address] != limit {
+				t.Errorf("%s:%d parses as %v, %v", address, limit, again, skipped)
 			}
 		}
 	})

@@ -152,7 +152,7 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 	if err := config.ValidateBroker(set); err != nil {
 		return refusedSetting(err)
 	}
-	if _, err := config.ParseAddressLimits(set[config.AddressLimitsKey]); err != nil {
+	if err := config.CheckAddressLimits(set[config.AddressLimitsKey]); err != nil {
 		return refuse(kafka.ErrInvalidConfig, "%s: %v", config.AddressLimitsKey, err)
 	}
 	for _, key := range append(config.FloorKeys(), config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey,

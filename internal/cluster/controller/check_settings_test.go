@@ -151,5 +151,5 @@ func TestSettings_FixedOnesAreAcceptedButNotStored(t *testing.T) {
 func TestSettings_AddressLimitsAreChecked(t *testing.T) {
 	w := newWorld(t, 1)
 	w.wantChange(kafka.ErrNone, meta.ClusterResource(), "max.connections.per.ip.overrides=10.0.0.7:0")
-	w.wantChange(kafka.ErrInvalidConfig, meta.ClusterResource(), "max.connections.per.ip.overrides=a.example:5")
+	w.wantChange(kafka.ErrInvalidConfig, meta.ClusterResource(), "max.connections.per.ip.overrides=a.example:0")
 }
