@@ -31,7 +31,8 @@ func TestPartitioner_WarnsOfKeysInOtherPartitions(t *testing.T) {
 		run("a\nb\n", remove+choice).want(t, 0, "a@3", "b@5").without(t, "warning")
 	}
 	run("a\n", remove+"-p 3").want(t, 0).without(t, "warning")
-	run("a\n", remove+"-X partitioner=random").want(t, 2, "sarama")
+	run("a\n", remove+"--partitioner random").want(t, 2, "sarama")
+	run("1\n", "produce events -X partitioner=random").want(t, 0, "has no effect")
 	run("1\n", "produce events -k a").want(t, 0).without(t, "warning")
 
 	left := filepath.Join(t.TempDir(), "left")

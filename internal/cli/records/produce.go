@@ -115,6 +115,10 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	if o.goesOn && o.resume == "" {
 		return failure.Usagef("--continue needs --resume FILE")
 	}
+	if c.Partitioner == "random" { // A file that is shared with kcat may have this value, which any partition satisfies.
+		a.Talk("partitioner=random has no effect here: keys still choose the partition")
+		c.Partitioner = ""
+	}
 	if err := o.input.setPartitioner(cmp.Or(o.partitioner, c.Partitioner)); err != nil {
 		return err
 	}

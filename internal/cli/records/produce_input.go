@@ -160,6 +160,12 @@ type source struct {
 	skipsBlank bool
 	blanks     int
 	hasText    bool // hasText is true once the current record has more than white space.
+	// deletesKeys is true if each line is a key to delete, so that an empty line is no record.
+	deletesKeys bool
+	// mayEndBlank is true if blank lines at the end of the input cannot be the start of a record.
+	mayEndBlank bool
+	// partition is the value of -p if the format also has %p, and otherwise negative.
+	partition int32
 
 	// earlier is what an earlier run kept, and comes first; nil once it is read.
 	earlier io.Reader
@@ -180,6 +186,11 @@ func newSource(in io.Reader, o inputOptions, keep *ledger, say func(format strin
 	}
 	s := &source{in: in, keep: keep, byLine: o.lines(), lines: o.linesPerRecord(), lastByte: '\n', buf: make([]byte, command.ChunkBytes)}
 	s.oneByte = !s.byLine && keep != nil
+	s.deletesKeys = o.Tombstone && o.Format == `%k\n` && o.Key == "" && !o.CSV
+	s.mayEndBlank = s.lines > 0 || strings.HasSuffix(o.Format, `{json}\n`)
+	if s.partition = -1; !o.CSV && command.HasVerb(o.Format, "p") {
+		s.partition = o.Partition
+	}
 	if keep != nil && strings.Contains(o.Format, "{re") {
 		return nil, failure.Usagef("-f %s: a format with a regular expression cannot be combined with --unacked-file or --resume, because the end of a record is not known exactly", o.Format)
 	}
@@ -207,12 +218,12 @@ func (s *source) next() (input, error) {
 	var err error
 	for s.hasText = false; ; s.blanks++ {
 		in.record, err = s.parser.ReadRecord()
-		if err != nil || s.hasText || !s.skipsBlank {
+		if err != nil || !s.skips(in.record) {
 			break
 		}
 		in.where, before = s.where(), s.newlines
 	}
-	if s.lines > 0 && !s.hasText && errors.Is(err, io.ErrUnexpectedEOF) {
+	if s.mayEndBlank && !s.hasText && errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF // The input ends with blank lines.
 	}
 	in.end = s.handed
@@ -224,6 +235,10 @@ func (s *source) next() (input, error) {
 			// The parser looks for a separator past the end of the line, and would make
 			// one record of two.
 			return in, fmt.Errorf("input %s does not match the format given with -f; nothing from there on was sent", in.where)
+		}
+		if s.partition >= 0 && in.record.Partition != s.partition {
+			return in, fmt.Errorf("input %s names partition %d, but -p names %d; remove -p, which %%p does not need; "+
+				"nothing from there on was sent", in.where, in.record.Partition, s.partition)
 		}
 		if jsonl, copied := s.parser.(*jsonlParser); copied {
 			in.from, in.decoded = in.record.Partition, jsonl.decoded
@@ -249,6 +264,11 @@ func (s *source) next() (input, error) {
 		err = errors.New("the input ends in the middle of a record")
 	}
 	return in, fmt.Errorf("input %s: %w; nothing after it was sent", in.where, err)
+}
+
+// skips reports whether the record that was just read is a blank line to leave out.
+func (s *source) skips(r *kgo.Record) bool {
+	return s.skipsBlank && !s.hasText || s.deletesKeys && len(r.Key) == 0
 }
 
 func (s *source) where() string {

@@ -114,6 +114,7 @@ func (p *jsonlParser) parse(line []byte) (*kgo.Record, error) {
 	if err != nil {
 		return nil, fmt.Errorf("not a record as written by consume -f jsonl: %w", err)
 	}
+	p.dropAddedNulls(&w)
 	if err := p.checkDecoded(w); err != nil {
 		return nil, err
 	}
@@ -133,11 +134,11 @@ func (p *jsonlParser) parse(line []byte) (*kgo.Record, error) {
 		}
 	}
 	var keyErr error
-	r.Value, err = unprintable("value", text, w.ValueBase64)
-	r.Key, keyErr = unprintable("key", w.Key, w.KeyBase64)
+	r.Value, err = p.unprintable("value", text, w.ValueBase64)
+	r.Key, keyErr = p.unprintable("key", w.Key, w.KeyBase64)
 	for _, h := range w.Headers {
-		key, nameErr := unprintable("key", &h.Key, h.KeyBase64)
-		value, valueErr := unprintable("value", h.Value, h.ValueBase64)
+		key, nameErr := p.unprintable("key", &h.Key, h.KeyBase64)
+		value, valueErr := p.unprintable("value", h.Value, h.ValueBase64)
 		if err := cmp.Or(nameErr, valueErr); err != nil {
 			return nil, fmt.Errorf("header %.60q: %w", h.Key, err)
 		}
@@ -161,6 +162,17 @@ func (p *jsonlParser) unmarshal(line []byte) (w writtenRecord, _ error) {
 	return w, err
 }
 
+// dropAddedNulls removes the nulls that a filter such as jq's {key, key_decoded} adds for a part that was not decoded.
+// A null stays if it may be an edit or the decoded form of a nullable schema.
+func (p *jsonlParser) dropAddedNulls(w *writtenRecord) {
+	if string(w.KeyDecoded) == "null" && w.KeySchema == nil && (!p.encodes || w.Key == nil && w.KeyBase64 == "") {
+		w.KeyDecoded = nil
+	}
+	if string(w.ValueDecoded) == "null" && w.ValueSchema == nil && (!p.encodes || string(w.Value) == "null" && w.ValueBase64 == "") {
+		w.ValueDecoded = nil
+	}
+}
+
 // checkDecoded refuses a line that lacks a value or contradicts itself, and warns if its decoded form is ignored.
 func (p *jsonlParser) checkDecoded(w writtenRecord) error {
 	isMissing, isNull := w.Value == nil && w.ValueBase64 == "", string(w.Value) == "null" && w.ValueBase64 == ""
@@ -169,8 +181,8 @@ func (p *jsonlParser) checkDecoded(w writtenRecord) error {
 		return errors.New(`not a record as written by consume -f jsonl: "value" is missing; without -f, each line is sent as it is`)
 	case !p.encodes && isMissing:
 		return errors.New(`the line has its value only in "value_decoded"; add --encode`)
-	case isNull && w.ValueDecoded != nil && (!p.encodes || w.ValueSchema == nil):
-		return errors.New(`"value":null is a tombstone, but the line also has "value_decoded"; remove one of the two`)
+	case isNull && w.ValueDecoded != nil && !p.encodes:
+		return errors.New(`"value":null is a tombstone, but the line also has "value_decoded"; remove that field, or add --encode`)
 	case isNull && w.ValueDecoded != nil:
 		p.say(`warning: "value":null is ignored in a line with "value_decoded"; remove that field to write a tombstone`)
 	case !p.encodes && (w.KeyDecoded != nil || w.ValueDecoded != nil):
@@ -180,12 +192,15 @@ func (p *jsonlParser) checkDecoded(w writtenRecord) error {
 }
 
 // unprintable is the inverse of recordjson.Printable. It refuses a text that contradicts the base64 form.
-func unprintable(field string, text *string, encoded string) ([]byte, error) {
+func (p *jsonlParser) unprintable(field string, text *string, encoded string) ([]byte, error) {
 	switch {
 	case encoded == "" && text == nil:
 		return nil, nil
 	case encoded == "":
 		return []byte(*text), nil
+	case text != nil && *text == "": // Some tools write an empty string for a null.
+		p.say(`warning: the empty "%[1]s" is ignored in a line with "%[1]s_base64"`, field)
+		text = nil
 	}
 	data, err := base64.StdEncoding.DecodeString(encoded)
 	// A header's key is printed in both forms, with replacement characters in the text.

@@ -7,15 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/produce"
 )
 
-// setPartitioner validates how partitions are chosen, and stores the partitioner called `name`.
+// setPartitioner validates and stores the partitioner called `name`.
 func (o *inputOptions) setPartitioner(name string) error {
-	if o.Partition >= 0 && command.HasVerb(o.Format, "p") {
-		return failure.Usagef("-p and %%p in -f both choose the partition; remove one of them (unlike in rpk, %%p needs no -p)")
-	}
 	chosen, err := produce.ParsePartitioner(name)
 	if chosen != produce.Java {
 		o.Partitioner = chosen

@@ -34,7 +34,7 @@ func (p *Part) Row(row []byte, separator rune) ([]byte, error) {
 }
 
 // KeyCell converts the cell of a CSV file's key column to JSON for the default schema. If the schema is a record, the
-// cell becomes the field that is named like the column.
+// cell becomes the field that is named like the column. A cell may also hold the key as JSON.
 func (p *Part) KeyCell(column string, cell []byte) ([]byte, error) {
 	if p.Default == nil || len(cell) == 0 {
 		return cell, nil
@@ -42,6 +42,13 @@ func (p *Part) KeyCell(column string, cell []byte) ([]byte, error) {
 	quoted := jsonout.Quote(string(cell))
 	if cell[0] != '{' && p.column(column) != 0 {
 		return p.Row([]byte("{"+jsonout.Quote(column)+":"+quoted+"}"), 0)
+	}
+	// Other cells go through Cell even if they are JSON, because it refuses numbers that a spreadsheet has rounded.
+	if c := p.column(""); c == 0 || c&jsonin.TakesText != 0 || cell[0] == '"' {
+		if _, err := p.Default.Encode(cell, p.Message); err == nil {
+			p.Notify("cells of column %s that fit the key's schema as JSON are read as JSON, not as text", column)
+			return cell, nil
+		}
 	}
 	text, err := (&jsonin.Value{Kind: jsonin.String, Text: string(cell), JSON: []byte(quoted)}).Cell(p.column(""))
 	return []byte(text), p.misfit(p.Default, err)

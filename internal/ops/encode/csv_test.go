@@ -54,6 +54,24 @@ func TestKeyCell_GetsTheSchemasType(t *testing.T) {
 	}
 }
 
+func TestKeyCell_MayBeJSON(t *testing.T) {
+	for _, c := range []struct {
+		format             sr.SchemaType
+		schema, cell, want string
+	}{
+		{sr.TypeAvro, `"string"`, `"x"`, `"x"`},
+		{sr.TypeAvro, `"string"`, `7`, `"7"`},
+		{sr.TypeAvro, `["null","string"]`, `{"string":"x"}`, `{"string":"x"}`},
+		{sr.TypeAvro, `{"type":"enum","name":"E","symbols":["A"]}`, `"A"`, `"A"`},
+		{sr.TypeAvro, `"long"`, `1.54182E+18`, ``},
+		{sr.TypeJSON, `{}`, `7`, `7`},
+	} {
+		if got, err := newPipe(t, registryOf(c.format, c.schema), "t", 0).KeyCell("id", []byte(c.cell)); string(got) != c.want {
+			t.Errorf("%s as %s: got %s, %v", c.cell, c.schema, got, err)
+		}
+	}
+}
+
 func FuzzCell(f *testing.F) {
 	for _, c := range cells {
 		f.Add(c.cell)
