@@ -145,7 +145,8 @@ func BenchmarkTieringReplay(b *testing.B) {
 	}, "producer-p99-ms", "reader-p99-ms")
 }
 
-// allocatedByReplay reads the whole history, and returns the bytes that the brokers allocate for each byte of it.
+// allocatedByReplay reads the whole history, and returns the bytes that the brokers allocate for each byte of it. It
+// subtracts what they allocate in the same time without a replay, mostly for restore points.
 func allocatedByReplay(b *testing.B, h sites.Holdfast, p producer) float64 {
 	allocated := func() (sum int64) {
 		for _, place := range h.Places {
@@ -154,7 +155,7 @@ func allocatedByReplay(b *testing.B, h sites.Holdfast, p producer) float64 {
 		return sum
 	}
 	_, all := p.evicted("history")
-	before, left := allocated(), all
+	before, left, began := allocated(), all, time.Now()
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	consume(ctx, b, newConsumer(b, h, "history"), func(*kgo.Record) {
@@ -162,7 +163,10 @@ func allocatedByReplay(b *testing.B, h sites.Holdfast, p producer) float64 {
 			stop()
 		}
 	})
-	return float64(allocated()-before) / float64(all*recordBytes)
+	took, after := time.Since(began), allocated()
+	time.Sleep(took)
+	idle := allocated() - after
+	return float64(after-before-idle) / float64(all*recordBytes)
 }
 
 func newConsumer(b *testing.B, h sites.Holdfast, topic string) *kgo.Client {
