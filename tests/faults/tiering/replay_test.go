@@ -235,7 +235,8 @@ func (c *replayConsumer) send(more ...kmsg.FetchRequestTopic) error {
 	q, history := kmsg.NewPtrFetchRequest(), kmsg.FetchRequestTopic{Topic: topic}
 	for i, offset := range c.offsets {
 		history.Partitions = append(history.Partitions,
-			kmsg.FetchRequestTopicPartition{Partition: int32(c.first+i) % replayPartitions, FetchOffset: offset, PartitionMaxBytes: 1 << 20})
+			kmsg.FetchRequestTopicPartition{Partition: int32(c.first+i) % replayPartitions, FetchOffset: offset,
+				PartitionMaxBytes: 1 << 20})
 	}
 	q.Version, q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.Topics = 5, 500, 1, 50<<20, slices.Insert(more, 0, history)
 	_, err := c.conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
