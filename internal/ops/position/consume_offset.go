@@ -41,10 +41,13 @@ type OffsetRange struct{ From, To Point }
 
 // ParseOffsets reads start, end, N, +N, -N, @TIME, FROM:TO, :end and @TIME:TIME.
 func ParseOffsets(text string, now time.Time) (OffsetRange, error) {
-	none := Point{Kind: PointNone}
 	if rest, ok := strings.CutPrefix(text, "@"); ok {
 		return parseInstants(rest, now)
 	}
+	if meant, _ := meantAsTime(text, now); meant != "" {
+		return OffsetRange{}, fmt.Errorf("%q is not an offset; for a time, write %s", text, meant)
+	}
+	none := Point{Kind: PointNone}
 	from, to, ranged := strings.Cut(text, ":")
 	if !ranged {
 		p, err := parsePoint(text)
@@ -66,10 +69,25 @@ func ParseOffsets(text string, now time.Time) (OffsetRange, error) {
 	return r, err
 }
 
+// meantAsTime returns the right spelling of a time or time range that lacks its "@", and "" for any other text.
+func meantAsTime(text string, now time.Time) (meant string, isRange bool) {
+	first, _, _ := strings.Cut(text, ":")
+	if _, err := parsePoint(first); err == nil {
+		return "", false
+	}
+	for _, candidate := range []string{text, "-" + text} {
+		if r, err := parseInstants(candidate, now); err == nil {
+			return "@" + candidate, r.To.Kind != PointNone
+		}
+	}
+	return "", false
+}
+
 // parseInstants reads TIME or TIME:TIME. A time may itself contain colons, so
 // every colon is tried.
 func parseInstants(text string, now time.Time) (OffsetRange, error) {
-	if at, err := ParseTime(text, now); err == nil {
+	at, refusal := ParseTime(text, now)
+	if refusal == nil {
 		return OffsetRange{Point{Kind: pointInstant, at: at}, Point{Kind: PointNone}}, nil
 	}
 	for i := range text {
@@ -85,7 +103,10 @@ func parseInstants(text string, now time.Time) (OffsetRange, error) {
 			return OffsetRange{Point{Kind: pointInstant, at: from}, Point{Kind: PointEnd}}, nil
 		}
 		to, err := ParseTime(right, now)
-		if err != nil {
+		if right == "now" {
+			to = now
+		} else if err != nil {
+			refusal = err
 			continue
 		}
 		if to.Before(from) {
@@ -93,8 +114,7 @@ func parseInstants(text string, now time.Time) (OffsetRange, error) {
 		}
 		return OffsetRange{Point{Kind: pointInstant, at: from}, Point{Kind: pointInstant, at: to}}, nil
 	}
-	_, err := ParseTime(text, now)
-	return OffsetRange{}, err
+	return OffsetRange{}, refusal
 }
 
 func parsePoint(text string) (Point, error) {

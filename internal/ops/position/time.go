@@ -103,9 +103,11 @@ func ParseTarget(text string, now time.Time) (Point, error) {
 		return Point{}, err
 	}
 	r, err := ParseOffsets(text, now)
-	switch {
-	case err != nil:
+	switch meant, isRange := meantAsTime(text, now); {
+	case err != nil && (strings.HasPrefix(text, "@") || meant != "" && !isRange):
 		return Point{}, err
+	case err != nil: // The other errors of ParseOffsets suggest ranges.
+		return Point{}, fmt.Errorf("%q is not an offset; expected start, end, N, +N, -N or @TIME", text)
 	case r.To.Kind != PointNone:
 		return Point{}, errors.New("expected a single position, not a range")
 	}
