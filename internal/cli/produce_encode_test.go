@@ -23,7 +23,8 @@ func TestProduceEncode_UsesTheTopicsSchemas(t *testing.T) {
 		return hf(t, input, append(args, "-b", addr)...)
 	}
 	run("", "topic", "create", "t", "-p", "1").want(t, 0)
-	run(`{"n":1}`, "produce", "t", "--encode").want(t, 1, "has no subject t-value", "holdfast schema list", "acknowledged=0")
+	run(`{"n":1}`, "produce", "t", "--encode").want(t, 1, "has no subject t-value", "leave out --encode",
+		"holdfast schema list", "acknowledged=0")
 	first := registeredID(t, addr, "t-value", orderSchema(""))
 	registeredID(t, addr, "t-value", orderSchema(`,{"name":"note","type":"string","default":"none"}`))
 	registeredID(t, addr, "t-value", orderSchema(`,{"name":"deleted","type":"int","default":0}`))

@@ -81,7 +81,7 @@ func TestProduce_TextOfWindows(t *testing.T) {
 	}{
 		"mark":          {"\ufeffa\r\nb\r\n", "a|b|", "byte order mark", nil},
 		"UTF-16":        {utf16LE("ä\r\n𝄞\r\n"), "ä|𝄞|", "byte order mark", nil},
-		"CR LF":         {"a\r\nb\r\n", "a\r|b\r|", "CR LF", nil},
+		"CR LF":         {"a\r\nb\r\n", "a\r|b\r|", "the key or value that ends each line", nil},
 		"CR LF as text": {"a\r\nb\r\n", "a|b|", "", []string{"--text"}},
 		"no mark":       {utf16LE("a\n")[2:], "a\x00|\x00|", "looks like UTF-16", nil},
 		"kept":          {"\ufeffa\r\n", "\ufeffa\r|", "--text removes it", []string{"--unacked-file", t.TempDir() + "/left"}},

@@ -259,7 +259,7 @@ func NoticeOf(head []byte) string {
 	case e != encodingPlain:
 		return "warning: the input looks like UTF-16, but its bytes are sent unchanged; --text converts it to UTF-8"
 	case ended && bytes.HasSuffix(line, []byte("\r")):
-		return "warning: the lines end with CR LF, and the CR is sent as part of each value; --text removes it"
+		return "warning: the lines end with CR LF, and the CR is sent as part of the key or value that ends each line; --text removes it"
 	}
 	return ""
 }

@@ -75,7 +75,8 @@ func (p *producing) loadSchemas(ctx context.Context) error {
 	}
 	if e.value.Default == nil && e.key.Default == nil {
 		return failure.WithFix(fmt.Errorf("--encode: the schema registry at %s has no subject %s-value", registry, topic),
-			"If the subject is named after the record type, find its id with `%s`, and add --schema-id ID. "+
+			"If the topic has no schema, leave out --encode and --schema-registry to send the input as it is. "+
+				"If the subject is named after the record type, find its id with `%s`, and add --schema-id ID. "+
 				"Otherwise register a schema with `%s`, or name another registry with --schema-registry URL.",
 			shell.Holdfast("schema list"), shell.Holdfast("schema register", topic+"-value", "FILE"))
 	}
