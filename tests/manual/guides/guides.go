@@ -50,7 +50,8 @@ func (s Shell) Type(t *testing.T, name string) int {
 	}
 	var typed, want []string
 	for _, block := range session.FindAllStringSubmatch(page, -1) {
-		for line := range strings.Lines(block[1]) {
+		// A pipeline may continue on an indented line.
+		for line := range strings.Lines(strings.ReplaceAll(block[1], " |\n  ", " | ")) {
 			if command, is := strings.CutPrefix(line, "$ "); is {
 				typed = append(typed, command)
 			} else {
