@@ -53,6 +53,37 @@ func numerals(v *jsonin.Value) (found []*jsonin.Value) {
 	return found
 }
 
+// roundings returns the canonical texts that a tool may print for a number after converting it to a double.
+func roundings(number string) (texts []string) {
+	f, _ := strconv.ParseFloat(number, 64)
+	f = max(-math.MaxFloat64, min(f, math.MaxFloat64)) // jq does this to a number that is out of range.
+	// Tools print a double with as few digits as possible, with 17, or with all.
+	for _, decimals := range []int{-1, 16, 308} {
+		texts = append(texts, canonical(strconv.FormatFloat(f, 'e', decimals, 64)))
+	}
+	return texts
+}
+
+// looksRounded reports whether v is an unquoted number to which a conversion to a double rounds other integers too.
+func looksRounded(v *jsonin.Value) bool {
+	f, _ := strconv.ParseFloat(v.Text, 64)
+	return v.Kind == jsonin.Number && math.Abs(f) >= 1<<53 && slices.Contains(roundings(v.Text), canonical(v.Text))
+}
+
+// withoutNumbersOf removes the numbers that `other` has without quotes. `other` may be nil.
+func withoutNumbersOf(numbers []*jsonin.Value, other *jsonin.Value) []*jsonin.Value {
+	if other == nil || len(numbers) == 0 {
+		return numbers
+	}
+	has := map[string]bool{}
+	for _, v := range numerals(other) {
+		if v.Kind == jsonin.Number {
+			has[canonical(v.Text)] = true
+		}
+	}
+	return slices.DeleteFunc(numbers, func(v *jsonin.Value) bool { return has[canonical(v.Text)] })
+}
+
 // findRounded returns an error if `edited` has a new number that results from converting a number of `original` to a
 // double. Numbers are matched by value, because an edit can move them.
 func findRounded(original, edited *jsonin.Value) error {
@@ -61,11 +92,8 @@ func findRounded(original, edited *jsonin.Value) error {
 		if !jsonout.ExceedsDouble(v.Text) {
 			continue
 		}
-		f, _ := strconv.ParseFloat(v.Text, 64)
-		f = max(-math.MaxFloat64, min(f, math.MaxFloat64)) // jq does this to a number that is out of range.
-		// Tools print a double with as few digits as possible, with 17, or with all.
-		for _, decimals := range []int{-1, 16, 308} {
-			if rounded := canonical(strconv.FormatFloat(f, 'e', decimals, 64)); rounded != canonical(v.Text) {
+		for _, rounded := range roundings(v.Text) {
+			if rounded != canonical(v.Text) {
 				sources[rounded] = v.Text
 			}
 		}
@@ -92,7 +120,7 @@ func findRounded(original, edited *jsonin.Value) error {
 // 1.0, and numbers that were printed as strings become numbers again.
 type jsonMerger struct {
 	out []byte
-	// kinds has the original type of each numeral that exceeds a double. It is empty if numbers were printed as numbers.
+	// kinds has the original type of each numeral that exceeds a double. It is nil if numbers were printed as numbers.
 	kinds map[numeral]jsonin.Kind
 }
 
@@ -100,8 +128,9 @@ type jsonMerger struct {
 type numeral struct{ field, text string }
 
 func mergeJSON(original, edited *jsonin.Value, hasLongsAsStrings bool) []byte {
-	m := jsonMerger{kinds: map[numeral]jsonin.Kind{}}
+	var m jsonMerger
 	if hasLongsAsStrings {
+		m.kinds = map[numeral]jsonin.Kind{}
 		m.index(original, ".")
 	}
 	m.write(original, edited, ".")
@@ -127,7 +156,7 @@ func (m *jsonMerger) index(v *jsonin.Value, field string) {
 
 // wasNumber reports whether the string v stands for a number. `original` is the value that was in its place, or nil.
 func (m *jsonMerger) wasNumber(original, v *jsonin.Value, field string) bool {
-	if len(m.kinds) == 0 || !jsonout.IsNumber(v.Text) {
+	if m.kinds == nil || !jsonout.IsNumber(v.Text) {
 		return false
 	}
 	if original != nil && original.Text == v.Text {
@@ -138,6 +167,9 @@ func (m *jsonMerger) wasNumber(original, v *jsonin.Value, field string) bool {
 	}
 	if original != nil && original.Kind == jsonin.String {
 		return false
+	}
+	if original != nil && original.Kind == jsonin.Number && jsonout.ExceedsDouble(v.Text) {
+		return true
 	}
 	return m.kinds[numeral{field: field}] == jsonin.Number || m.kinds[numeral{text: v.Text}] == jsonin.Number
 }

@@ -1,6 +1,7 @@
 package encode
 
 import (
+	"strconv"
 	"strings"
 
 	"holdfast/internal/ops/decode/jsonin"
@@ -26,6 +27,7 @@ func (p *Part) Row(row []byte, separator rune) ([]byte, error) {
 		if separator == ';' && jsonin.MayGroupThousands(text) { // Such files come from countries with a decimal comma.
 			p.Notify("warning: the point in column %s is read as a decimal point, not as a thousands separator", cell.Name)
 		}
+		p.warnOfUnlikelyTime(cell.Name, cell.Name, text)
 		if text != "" {
 			fields = append(fields, jsonout.Quote(cell.Name)+":"+text)
 		}
@@ -51,7 +53,23 @@ func (p *Part) KeyCell(column string, cell []byte) ([]byte, error) {
 		}
 	}
 	text, err := (&jsonin.Value{Kind: jsonin.String, Text: string(cell), JSON: []byte(quoted)}).Cell(p.column(""))
+	p.warnOfUnlikelyTime(column, "", text)
 	return []byte(text), p.misfit(p.Default, err)
+}
+
+// warnOfUnlikelyTime checks the JSON of a cell. Only Avro takes a number as a time.
+func (p *Part) warnOfUnlikelyTime(column, field, text string) {
+	if p.Default.avro == nil || p.column(field)&(jsonin.TakesSymbol|jsonin.TakesText) != jsonin.TakesSymbol {
+		return
+	}
+	number, err := strconv.ParseInt(strings.Trim(text, `"`), 10, 64)
+	if err != nil {
+		return
+	}
+	if when := p.Default.avro.UnlikelyTime(field, number); when != "" {
+		p.Notify("warning: column %s has a number that is stored as a time %s; if it comes from a spreadsheet or has "+
+			"another unit than the field, write it as text, such as 2026-12-30T14:05:00Z or 14:05:00", column, when)
+	}
 }
 
 var jsonColumns = map[string]jsonin.Column{"string": jsonin.TakesText, "integer": jsonin.TakesInteger, "number": jsonin.TakesNumber,

@@ -66,7 +66,26 @@ func (p *Part) Encode(ctx context.Context, in Input) (Stored, error) {
 		// The line does not tell which of the two was edited.
 		p.Notify("%s_decoded is written in place of the original bytes", p.Name)
 	}
+	if err == nil && !e.isUntouched && (len(in.Data) > 0 || in.Schema.LongsAsStrings) {
+		p.warnOfRounding(ctx, e, out)
+	}
 	return out, err
+}
+
+// warnOfRounding warns of a new number that the editing tool has probably rounded. It may also be exact, so it is not refused.
+func (p *Part) warnOfRounding(ctx context.Context, e *edit, out Stored) {
+	numbers := slices.DeleteFunc(numerals(e.document), func(v *jsonin.Value) bool { return !looksRounded(v) })
+	if numbers = withoutNumbersOf(numbers, e.original); len(numbers) == 0 {
+		return
+	}
+	// Of the large numbers in Avro and Protobuf, only floats and doubles are decoded without quotes.
+	if got, stored := read(ctx, p.reader, out, true); got.Format != decode.JSON {
+		numbers = withoutNumbersOf(numbers, stored)
+	}
+	for _, v := range numbers {
+		p.Notify("warning: %s_decoded: %v", p.Name, v.Errorf("the new number was probably rounded, as jq 1.6 and JavaScript do; "+
+			"if so, repeat the edit with the number in quotes, and with consume --longs-as-strings"))
+	}
 }
 
 // encodeData encodes JSON, and keeps data that is already encoded with a version of the subject.

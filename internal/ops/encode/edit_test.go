@@ -225,3 +225,28 @@ func TestPart_JSONNumbersKeepTheirTypeWhenMovedOrEdited(t *testing.T) {
 		}
 	}
 }
+
+func TestPart_WarnsOfANewNumberThatLooksRounded(t *testing.T) {
+	for format, text := range map[sr.SchemaType]string{
+		sr.TypeAvro:     `{"type":"record","name":"R","fields":[{"name":"id","type":"long"},{"name":"x","type":"double"}]}`,
+		sr.TypeProtobuf: `syntax = "proto3"; message R { int64 id = 1; double x = 2; }`,
+		sr.TypeJSON:     `{"properties":{"id":{"type":"integer"}}}`,
+	} {
+		p := newPipe(t, registryOf(format, text), "t", 0)
+		data, err := p.Default.Encode([]byte(`{"id":1,"x":1}`), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for edited, want := range map[string]bool{
+			`{"id":1541815603606100000,"x":1}`: true, `{"id":-1.5418156036061e+18,"x":1}`: true,
+			`{"id":"1541815603606100000","x":1}`: false, `{"id":1541815603606099999,"x":1}`: false, `{"id":2,"x":1e18}`: false,
+		} {
+			in := p.consume(t, encode.Stored{Data: data}, true)
+			in.Decoded, p.notes = []byte(edited), ""
+			want = want || format == sr.TypeJSON && strings.Contains(edited, "1e18") // JSON has no type for doubles.
+			if _, err := p.Encode(t.Context(), in); err != nil || strings.Contains(p.notes, "probably rounded") != want {
+				t.Errorf("%s, %s: error %v, notes %q", format, edited, err, p.notes)
+			}
+		}
+	}
+}

@@ -49,6 +49,9 @@ func (l *logicalType) parseTime(v *jsonin.Value) (int64, error) {
 		layout = time.TimeOnly // With this layout, time.Parse accepts any fraction of a second.
 	}
 	t, err := time.Parse(layout, v.Text)
+	if err != nil && layout == time.RFC3339Nano {
+		return 0, v.ExpectedTimestamp()
+	}
 	if err != nil {
 		example := time.Date(2024, time.February, 29, 23, 59, 58, 123e6, time.UTC)
 		return 0, v.Expected(fmt.Sprintf("a date or time such as %q", example.Format(l.layout)))

@@ -18,7 +18,32 @@ func (e *encoder) union(n *node, v *jsonin.Value) error {
 		return namedErr
 	}
 	if err := e.unnamedBranch(n, v); err != nil {
+		if !e.isChoosing && !e.isOverLimit() && !isAmbiguous(err) {
+			err = cmp.Or(n.findOutsideBranch(v), err)
+		}
 		return cmp.Or(namedErr, err)
+	}
+	return nil
+}
+
+// findOutsideBranch returns an error if v names a branch and has another key beside it. That results from an edit
+// whose path leaves out the branch.
+func (n *node) findOutsideBranch(v *jsonin.Value) error {
+	for _, branch := range n.children {
+		name := branch.branchName()
+		hasField := func(other *node) bool {
+			_, has := other.source.Position(name)
+			return has && other.kind == avsc.Record
+		}
+		if !branch.isObject() || v.Get(name) == nil || slices.ContainsFunc(n.children, hasField) {
+			continue
+		}
+		for _, m := range v.Members {
+			if m.Name != name {
+				return m.Errorf("it is outside the union's branch %[1]q, which must be the only key; "+
+					"to edit a field of the branch, put [%[1]q] before it in the path", name)
+			}
+		}
 	}
 	return nil
 }

@@ -127,6 +127,7 @@ func TestEncode_RefusesWithTheField(t *testing.T) {
 		{`["int","long"]`, `1`, `field f: it fits several branches of the union (int, long); name one, as in {"int": ...}`},
 		{`[` + recordOf("A", "") + `,` + recordOf("B", "") + `]`, `{}`, "several branches of the union (A, B)"},
 		{`[` + recordOf("A", `{"name":"n","type":["int","long"]}`) + `,{"type":"map","values":"int"}]`, `{"n":1}`, "several branches"},
+		{`[` + recordOf("A", "") + `,` + recordOf("B", "") + `]`, `{"B":{},"n":6}`, `field f.n: it is outside the union's branch "B"`},
 		{`"long"`, `1,"g":2`, "field g: the record R has no such field"},
 		{`"long"`, `1,"f":2`, "field f: it is given twice"},
 		{`"float"`, `1e39`, "too large"},

@@ -27,6 +27,7 @@ var (
 	numberCell  = regexp.MustCompile(`^(?:\+|(-))?0*(\d*)([.,]\d+)?([eE][+-]?\d+)?$`)
 	startsDigit = regexp.MustCompile(`^[+-]?[.,]?\d`)
 	groupedCell = regexp.MustCompile(`^\s*[+-]?[1-9]\d{0,2}[.,]\d{3}\s*$`)
+	timeCell    = regexp.MustCompile(`^(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d(?:\.\d+)?)(Z|[+-]\d\d:\d\d)?$`)
 	boolCells   = map[string]string{"true": "true", "yes": "true", "1": "true", "false": "false", "no": "false", "0": "false"}
 )
 
@@ -56,6 +57,8 @@ func (v *Value) Cell(c Column) (string, error) {
 		return integerCell.ReplaceAllString(text, "$1$2"), nil
 	case c&TakesBool != 0 && boolCells[strings.ToLower(text)] != "":
 		return boolCells[strings.ToLower(text)], nil
+	case c&TakesSymbol != 0 && timeCell.MatchString(text):
+		text = timeCell.ReplaceAllString(text, "${1}T$2$3")
 	case c&TakesSymbol != 0 || text == "NaN" || strings.TrimPrefix(text, "-") == "Infinity":
 	case c&TakesNumber != 0:
 		return "", v.Expected("a number such as -1234.5, without thousands separators or a unit")
@@ -64,4 +67,13 @@ func (v *Value) Cell(c Column) (string, error) {
 	}
 	quoted, err := json.Marshal(text)
 	return string(quoted), err
+}
+
+// ExpectedTimestamp returns an *Error for a value that is not a time in RFC 3339.
+func (v *Value) ExpectedTimestamp() error {
+	if parts := timeCell.FindStringSubmatch(v.Text); parts != nil && parts[3] == "" {
+		return v.Errorf("the time has no time zone; write %[1]sZ if it is in UTC, or add its offset, as in %[1]s+01:00",
+			parts[1]+"T"+parts[2])
+	}
+	return v.Expected(`a date and time with its zone, such as "2024-02-29T23:59:58Z"`)
 }

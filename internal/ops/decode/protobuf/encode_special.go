@@ -43,6 +43,9 @@ func (e encoder) wellKnown(m protoreflect.Message, v *jsonin.Value) error {
 	if proto.Reset(m.Interface()); v.Kind == jsonin.Object {
 		return e.fields(m, v, v.Members)
 	}
+	if m.Descriptor().Name() == "Timestamp" {
+		return v.ExpectedTimestamp()
+	}
 	return v.Expected("the JSON form of " + string(m.Descriptor().FullName()))
 }
 

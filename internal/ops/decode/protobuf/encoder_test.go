@@ -114,7 +114,7 @@ func TestEncode_RefusesWithTheField(t *testing.T) {
 		{all, "", `{"left":"a","right":1}`, "field right: the field left of the same oneof"},
 		{all, "", `{"by_name":{},"byName":{}}`, "field byName: it is given twice"},
 		{all, "", `{"by_number":{"x":""}}`, "field by_number.x: expected an integer"},
-		{all, "", `{"at":"today"}`, "field at: expected the JSON form of google.protobuf.Timestamp"},
+		{all, "", `{"at":"today"}`, "field at: expected a date and time with its zone"},
 		{all, "", `{"5":"a"}`, "use its name, text"},
 		{all, "", `{"any":{"@type":"x/Other","a":1}}`, "field any.@type: the schema has no such type"},
 		{all, "", `[]`, "expected an object"},
