@@ -2,7 +2,7 @@
 # It also sets the build tags.
 version: "2"
 run:
-  timeout: 10m
+  timeout: 30m # the first run compiles all tests
 linters:
   default: none
   enable: [govet, staticcheck, errcheck, unused, lll]
