@@ -1,11 +1,12 @@
 package archivesvc
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
-	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/storage/objects"
 )
 
@@ -13,30 +14,14 @@ import (
 const (
 	rulesEvery        = 24 * time.Hour
 	refusedRulesEvery = time.Hour   // the store has refused to show its rules
-	urgentRulesEvery  = time.Minute // a rule is a hazard, the credentials expire soon, or the store has not answered
+	urgentRulesEvery  = time.Minute // a rule is a hazard, the credentials expire soon, or the reading has failed
 )
-
-// rulesNotReadYet is the hazard of a bucket that has not answered since the broker started. Without this hazard,
-// each restart would evict records under a rule that deletes them.
-const rulesNotReadYet = "this broker has not read the bucket's lifecycle rules yet"
-
-// LifecycleHazard describes the lifecycle rule that deletes or freezes the archive's objects, or returns "" if this
-// broker knows no such rule. A store that refuses to show its rules has no known hazard. Until a bucket has answered
-// for the first time, the result says that the rules have not been read. The method does not contact the store.
-func (s *Service) LifecycleHazard() string {
-	settings, _ := s.o.Stores.Config.Archive.Store("")
-	of := s.o.Quorum.Image().Archive()
-	if settings.Bucket == "" || of == nil {
-		return ""
-	}
-	return s.lifecycle.hazard(of.ID)
-}
 
 // pollLifecycle reads the store's lifecycle rules if a reading is due. It waits while the store fails, so that wrong
 // keys are not taken for a missing permission.
 func (s *Service) pollLifecycle(ctx context.Context) {
 	of := s.o.Quorum.Image().Archive()
-	if of == nil || !s.lifecycle.isDue(of.ID, s.now()) {
+	if of == nil || !s.lifecycle.isDue(of, s.now()) {
 		return
 	}
 	a, isUsable := s.monitor.archive(of.ID)
@@ -44,7 +29,7 @@ func (s *Service) pollLifecycle(ctx context.Context) {
 		return
 	}
 	rules, err := a.Store.(objects.RuleReader).Rules(ctx, of.ID)
-	if isNew := s.lifecycle.record(of.ID, s.now(), rules, err); isNew {
+	if isNew := s.lifecycle.record(of, s.now(), rules, err); isNew {
 		s.o.Log.Error("a lifecycle rule of the store endangers the archive; remove the rule", "rule", rules.Hazard)
 	}
 }
@@ -52,17 +37,18 @@ func (s *Service) pollLifecycle(ctx context.Context) {
 // lifecycleWatch holds what this broker has last learned about the store's lifecycle rules. It is safe for
 // concurrent use.
 type lifecycleWatch struct {
-	mu          sync.Mutex
-	archive     string // the id of the archive for which the rules were read
-	rules       objects.Rules
-	hasAnswered bool // the store has shown its rules, or has refused to show them
-	next        time.Time
+	mu        sync.Mutex
+	archive   string // the id of the archive for which the rules were read
+	rules     objects.Rules
+	recorded  string // the hazard that the metadata had when the last reading began
+	hasFailed bool   // the last reading has failed
+	next      time.Time
 }
 
-func (w *lifecycleWatch) isDue(archive string, now time.Time) bool {
+func (w *lifecycleWatch) isDue(of *meta.Archive, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return archive != w.archive || !now.Before(w.next)
+	return of.ID != w.archive || of.Hazard != w.recorded || !now.Before(w.next)
 }
 
 // readSoon makes the next reading due at once.
@@ -74,42 +60,47 @@ func (w *lifecycleWatch) readSoon() {
 
 // record stores the result of a reading, and reports whether the reading has found a new hazard. A failed reading
 // never clears a known hazard.
-func (w *lifecycleWatch) record(archive string, now time.Time, rules objects.Rules, err error) (isNew bool) {
+func (w *lifecycleWatch) record(of *meta.Archive, now time.Time, rules objects.Rules, err error) (isNew bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if archive != w.archive {
-		w.archive, w.rules, w.hasAnswered = archive, objects.Rules{}, false
+	if of.ID != w.archive {
+		w.archive, w.rules = of.ID, objects.Rules{}
 	}
+	w.recorded, w.hasFailed = of.Hazard, err != nil
 	pause := urgentRulesEvery
 	switch cause := objects.CauseOf(err); {
 	case err == nil:
 		isNew = rules.Hazard != "" && rules.Hazard != w.rules.Hazard
-		w.rules, w.hasAnswered, pause = rules, true, rulesEvery
-	case cause == objects.Denied || cause == objects.Failed:
-		w.hasAnswered, pause = true, refusedRulesEvery
+		w.rules, pause = rules, rulesEvery
+	case cause == objects.Denied:
+		w.rules.Unversioned, pause = rules.Unversioned, refusedRulesEvery
+	case cause == objects.Failed:
 		w.rules.Unversioned = rules.Unversioned
 	}
 	if err != nil {
 		w.rules.Unchecked = "the store's lifecycle rules were not checked: " + err.Error()
 	}
-	if w.rules.Hazard != "" || w.rules.Expiry != "" {
+	if of.Hazard != "" || w.rules.Hazard != "" || w.rules.Expiry != "" {
 		pause = urgentRulesEvery
 	}
 	w.next = now.Add(pause)
 	return isNew
 }
 
-func (w *lifecycleWatch) hazard(archive string) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.hasAnswered || archive != w.archive {
-		return rulesNotReadYet
+// known returns the rules as last read. A hazard in the metadata holds until a reading that began after it was recorded
+// has succeeded, so neither a restart nor a change of the controller clears it. `of` may be nil.
+func (w *lifecycleWatch) known(of *meta.Archive) objects.Rules {
+	if of == nil {
+		return objects.Rules{}
 	}
-	return w.rules.Hazard
-}
-
-func (w *lifecycleWatch) fillStatus(status *archivecall.BrokerStatus) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	status.Rules = w.rules
+	if of.ID != w.archive {
+		return objects.Rules{Hazard: of.Hazard}
+	}
+	rules := w.rules
+	if w.hasFailed || of.Hazard != w.recorded {
+		rules.Hazard = cmp.Or(rules.Hazard, of.Hazard)
+	}
+	return rules
 }

@@ -5,15 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/storage/objects"
 )
 
 func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 	var w lifecycleWatch
 	now := time.Unix(1e9, 0)
-	if !w.isDue("a", now) || w.hazard("a") != rulesNotReadYet {
-		t.Fatalf("a broker that has just started has the hazard %q", w.hazard("a"))
+	a := &meta.Archive{ID: "a"}
+	if !w.isDue(a, now) {
+		t.Fatal("a broker that has just started does not read the rules")
 	}
 	down, denied := objects.Errorf(objects.Unreachable, "down"), objects.Errorf(objects.Denied, "denied")
 	for i, step := range []struct {
@@ -23,7 +24,8 @@ func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 		isNew  bool
 		pause  time.Duration
 	}{
-		{err: down, hazard: rulesNotReadYet, pause: time.Minute},
+		{err: down, pause: time.Minute},
+		{err: objects.Errorf(objects.Failed, "500"), pause: time.Minute},
 		{err: denied, pause: time.Hour},
 		{pause: 24 * time.Hour},
 		{found: "rule 1", hazard: "rule 1", isNew: true, pause: time.Minute},
@@ -32,24 +34,40 @@ func TestLifecycleWatch_FollowsTheStoresRules(t *testing.T) {
 		{err: down, hazard: "rule 1", pause: time.Minute},
 		{pause: 24 * time.Hour},
 	} {
-		isNew := w.record("a", now, objects.Rules{Hazard: step.found}, step.err)
-		var status archivecall.BrokerStatus
-		w.fillStatus(&status)
-		if isNew != step.isNew || w.hazard("a") != step.hazard || strings.Contains(status.Rules.Unchecked, "not checked") !=
+		isNew := w.record(a, now, objects.Rules{Hazard: step.found}, step.err)
+		if got := w.known(a); isNew != step.isNew || got.Hazard != step.hazard || strings.Contains(got.Unchecked, "not checked") !=
 			(step.err != nil) {
-			t.Errorf("step %d: got the hazard %q (new: %t) and the status %+v", i, w.hazard("a"), isNew, status.Rules)
+			t.Errorf("step %d: got %+v (new: %t)", i, got, isNew)
 		}
-		if now = now.Add(step.pause); w.isDue("a", now.Add(-time.Second)) || !w.isDue("a", now) {
+		if now = now.Add(step.pause); w.isDue(a, now.Add(-time.Second)) || !w.isDue(a, now) {
 			t.Errorf("step %d: the next reading is not due after %v", i, step.pause)
 		}
 	}
-	if !w.isDue("b", now.Add(-time.Hour)) || w.hazard("b") != rulesNotReadYet {
+	if !w.isDue(&meta.Archive{ID: "b"}, now.Add(-time.Hour)) {
 		t.Error("the reading counts for another archive, which other rules may match")
 	}
-	if w.record("a", now, objects.Rules{Expiry: "soon"}, nil); !w.isDue("a", now.Add(time.Minute)) {
+	if w.record(a, now, objects.Rules{Expiry: "soon"}, nil); !w.isDue(a, now.Add(time.Minute)) {
 		t.Error("the warning would outlast the renewal of the credentials")
 	}
-	if w.readSoon(); !w.isDue("a", now.Add(-time.Hour)) {
+	if w.readSoon(); !w.isDue(a, now.Add(-time.Hour)) {
 		t.Error("a check of the store does not renew the reading")
+	}
+}
+
+func TestLifecycleWatch_OnlyALaterSuccessClearsARecordedHazard(t *testing.T) {
+	now, endangered := time.Unix(1e9, 0), &meta.Archive{ID: "a", Hazard: "rule"}
+	for _, cause := range []objects.Cause{objects.Failed, objects.Denied, objects.Unreachable} {
+		var restarted lifecycleWatch
+		restarted.record(endangered, now, objects.Rules{}, objects.Errorf(cause, "no"))
+		if restarted.known(endangered).Hazard != "rule" || !restarted.isDue(endangered, now.Add(time.Minute)) {
+			t.Errorf("a reading with the cause %s clears the hazard, or is not repeated in a minute", cause)
+		}
+	}
+	var w lifecycleWatch
+	if w.record(&meta.Archive{ID: "a"}, now, objects.Rules{}, nil); w.known(endangered).Hazard != "rule" || !w.isDue(endangered, now) {
+		t.Error("a reading from before the hazard clears it, or is not repeated")
+	}
+	if w.record(endangered, now, objects.Rules{}, nil); w.known(endangered).Hazard != "" {
+		t.Error("a later reading does not clear the hazard")
 	}
 }

@@ -71,7 +71,7 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	w, image := archivecall.BrokerStatus{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
 	w.ReadBytes, w.ReadRequests = s.reader.bytes.Load(), s.reader.requests.Load()
 	s.monitor.fillStatus(&w)
-	s.lifecycle.fillStatus(&w)
+	w.Rules = s.lifecycle.known(image.Archive())
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
 	for _, c := range []*deletionRetry{s.expirer.expireRetry, s.expirer.deleteRetry, s.purger.retry, s.sweeper.retry, s.orphans.retry} {

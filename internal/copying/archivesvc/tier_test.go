@@ -11,9 +11,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/quorum"
-	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -108,12 +106,6 @@ func (q *refusingQuorum) Submit(_ context.Context, command controller.Command) (
 }
 
 func TestNoteHazard_RecordsOnlyWhatTheControllerHasRead(t *testing.T) {
-	settings, _, err := config.Load(config.Sources{Hostname: "broker",
-		Flags: []config.Setting{{Key: "admin.listen"}, {Key: config.ArchiveURLKey, Value: "s3://backups"},
-			{Key: "archive.s3.access.key.id", Value: "id"}, {Key: "archive.s3.secret.access.key", Value: "secret"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	found := &objects.Rules{Hazard: "rule"}
 	for name, c := range map[string]struct {
 		self     kafka.BrokerID
@@ -130,10 +122,9 @@ func TestNoteHazard_RecordsOnlyWhatTheControllerHasRead(t *testing.T) {
 		"an older feature level": {1, meta.LevelTiering - 1, "", found, nil},
 	} {
 		q := &refusingQuorum{image: secondOwner(t, c.level, c.recorded)}
-		s := &Service{o: Options{Self: c.self, Quorum: q, Env: env.NewTest(1).Env, Log: slog.New(slog.DiscardHandler),
-			Stores: &archivestore.Stores{Config: settings}}}
+		s := &Service{o: Options{Self: c.self, Quorum: q, Env: env.NewTest(1).Env, Log: slog.New(slog.DiscardHandler)}}
 		if c.read != nil {
-			s.lifecycle.record(s.o.Quorum.Image().Archive().ID, time.Time{}, *c.read, nil)
+			s.lifecycle.record(s.o.Quorum.Image().Archive(), time.Time{}, *c.read, nil)
 		}
 		if s.noteHazard(t.Context()); !slices.Equal(q.hazards, c.want) {
 			t.Errorf("%s: the controller is told %q, want %q", name, q.hazards, c.want)

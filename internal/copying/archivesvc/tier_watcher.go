@@ -110,11 +110,11 @@ func countUnowned(image *meta.Image, o *archivecall.Summary) {
 }
 
 // noteHazard copies what the active controller knows of the store's lifecycle rules into the metadata, where the
-// decisions about tiering read it. Until the controller has read the rules, the recorded hazard stays.
+// decisions about tiering read it.
 func (s *Service) noteHazard(ctx context.Context) {
 	image := s.o.Quorum.Image()
-	claim, hazard := s.controllerClaim(image), s.LifecycleHazard()
-	if claim == (controller.Claim{}) || image.FeatureLevel() < meta.LevelTiering || hazard == rulesNotReadYet ||
+	claim, hazard := s.controllerClaim(image), s.lifecycle.known(image.Archive()).Hazard
+	if claim == (controller.Claim{}) || image.FeatureLevel() < meta.LevelTiering ||
 		controller.HazardText(hazard) == image.Archive().Hazard {
 		return
 	}

@@ -30,7 +30,7 @@ func lifecycleFindings(s archivecall.Status) (all []Finding) {
 		f := Finding{Severity: trouble.Warning, Cause: LifecycleRule, Text: "a lifecycle rule endangers the archive: " + rules.Hazard,
 			Fix: "Remove the rule, or limit it to other prefixes, and then run `holdfast archive verify`."}
 		if rules.Unchecked != "" { // A failed reading does not clear the hazard of a rule that is gone.
-			f.Fix += " If the rule is already gone, `holdfast archive check` says why the brokers cannot see that."
+			f.Fix += " The rule counts until the brokers can read the rules again; `holdfast archive check` says what that needs."
 		}
 		if s.IsTiered {
 			f.Severity, f.Text = trouble.Problem, f.Text+", and the bucket has the only copy of the old records of tiered topics"
