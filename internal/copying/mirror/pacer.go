@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -9,7 +10,7 @@ const (
 	// storeGrace is how long copies keep waiting while the store fails, so that one failed request fills no disk.
 	storeGrace = time.Minute
 	// slowestEviction is the lowest rate, in bytes per second, at which a backlog is expected to be uploaded and read
-	// back. Nothing is evicted before all of a restore point was read.
+	// back without rate limits. Nothing is evicted before all of a restore point was read.
 	slowestEviction = 20 << 20
 )
 
@@ -21,8 +22,19 @@ type DiskSample struct {
 	// Room is how many free bytes copies may use at most.
 	Room int64
 	// Cycle is the longest healthy time between two evictions of a small backlog.
-	Cycle          time.Duration
+	Cycle time.Duration
+	// RateLimit is the lowest limit on uploads and the read-back, in bytes per second. Below 1, there is no limit.
+	RateLimit      int64
 	IsStoreFailing bool
+}
+
+// evictionTime returns how long it may take until the first of `backlog` bytes are evicted.
+func (s DiskSample) evictionTime(backlog int64) time.Duration {
+	rate := int64(slowestEviction)
+	if s.RateLimit > 0 {
+		rate = min(rate, max(s.RateLimit/2, 1)) // The read-back begins only after the upload.
+	}
+	return s.Cycle + time.Duration(min(backlog/rate, math.MaxInt32))*time.Second
 }
 
 // Pacer decides when the copies of tiered topics on one broker wait for eviction. They wait while their backlog is as
@@ -31,6 +43,7 @@ type DiskSample struct {
 type Pacer struct {
 	last                       DiskSample
 	waitingSince, failingSince time.Time
+	awaited                    int64         // awaited is the backlog at the start of the present wait.
 	patience                   time.Duration // patience is how long the present wait may last.
 }
 
@@ -55,8 +68,9 @@ func (p *Pacer) Waits(followerRoom int64) bool {
 		return false
 	}
 	if p.waitingSince.IsZero() {
-		p.waitingSince, p.patience = p.last.At, p.last.Cycle+time.Duration(p.last.Backlog/slowestEviction)*time.Second
+		p.waitingSince, p.awaited, p.patience = p.last.At, p.last.Backlog, 0
 	}
+	p.patience = max(p.patience, p.last.evictionTime(p.awaited)) // A limit may be lowered during the wait.
 	return p.Blocker() == ""
 }
 

@@ -47,3 +47,20 @@ func TestPacer_WaitsOnlyWhileEvictionCanProgress(t *testing.T) {
 	s.Backlog--
 	wantAfter(time.Minute, "")
 }
+
+func TestPacer_AllowsForRateLimits(t *testing.T) {
+	for _, c := range []struct {
+		first, later int64
+		want         time.Duration
+	}{{64 << 20, 64 << 20, 3 * time.Minute}, {1 << 20, 1 << 20, 2 * time.Hour}, {0, 1 << 20, 2 * time.Hour}, {1 << 20, 0, 2 * time.Hour}} {
+		var p mirror.Pacer
+		began := time.Unix(1, 0)
+		s := mirror.DiskSample{At: began, Backlog: 3600 << 20, RateLimit: c.first}
+		for p.Observe(s); p.Waits(0); p.Observe(s) {
+			s.At, s.RateLimit = s.At.Add(time.Second), c.later
+		}
+		if waited := s.At.Sub(began); waited != c.want+time.Second {
+			t.Errorf("%+v: the wait ends after %v", c, waited)
+		}
+	}
+}

@@ -13,6 +13,9 @@ import (
 // pacedFor is how long copies count as paced after one has last asked whether it must wait.
 const pacedFor = 2 * retryLast
 
+// bytesPerRead is a low estimate of what one request of the read-back transfers while there is a backlog.
+const bytesPerRead = 1 << 20
+
 var errAwaitsEviction = mirrorsource.Errorf(mirrorsource.AwaitsEviction,
 	"copying waits for the eviction of earlier records, to leave disk space for producers")
 
@@ -33,7 +36,11 @@ func (s *Service) sampleDiskLocked() {
 	settings, disk := s.o.Broker.Settings(), s.o.Broker.Fills.Disk()
 	sample := mirror.DiskSample{At: now, Backlog: s.o.Broker.CopyBacklog(), Room: disk.Free - 2*disk.Reserve,
 		Cycle:          4*settings.Archive.Interval + settings.Archive.Settle + 2*settings.RetentionCheckInterval + time.Minute,
+		RateLimit:      min(settings.Archive.ReadBytes, settings.Archive.ReadRequests*bytesPerRead),
 		IsStoreFailing: s.o.IsStoreFailing()}
+	if limit := settings.Archive.UploadBytes; limit > 0 {
+		sample.RateLimit = min(sample.RateLimit, limit)
+	}
 	if disk.Total <= 0 { // The free space is not known.
 		sample.Room = math.MaxInt64
 	}
