@@ -209,15 +209,22 @@ func TestFetch_UnreadRepliesStopNobodyAndKeepTheirRecords(t *testing.T) {
 	})
 }
 
-func TestFetch_ADisplacedReplyFailsIfTheStoreDoes(t *testing.T) {
+func TestFetch_ADisplacedReplyOutlastsOnlyAShortOutage(t *testing.T) {
 	inBubble(t, 30_000, func(t *testing.T, r *rig) {
 		r.addChunks(1, 20_000, "r")
 		part := r.connect(0, 1).fetch()[0]
 		defer part.Release()
 		r.connect(1, 1).replay(0)
 		r.store.change(func() { r.store.isDown = true })
-		if err := part.CopyTo(make([]byte, part.Len()), 0); err == nil {
-			t.Error("the reply has bytes that are neither in the cache nor in the store")
+		time.AfterFunc(15*time.Second, func() { r.store.change(func() { r.store.isDown = false }) })
+		got := make([]byte, part.Len())
+		if err := part.CopyTo(got, 0); err == nil {
+			t.Error("the reply has outlasted an outage of 15 s")
+		}
+		want, _ := r.buildChunk(0, 20_000, "r")
+		record.SetBase(want, 0, kafka.NoLeaderEpoch)
+		if err := part.CopyTo(got, 0); err != nil || !bytes.HasPrefix(want, got) {
+			t.Errorf("after the last 5 s of the outage, the reply has wrong bytes or the error %v", err)
 		}
 	})
 }

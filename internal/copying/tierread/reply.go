@@ -3,7 +3,10 @@ package tierread
 import (
 	"net"
 	"slices"
+	"time"
 
+	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,8 +28,10 @@ func (r *Reader) newReplyPart(c *consumer, it *item, from, to int) *replyPart {
 // Len implements partition.EvictedPart.
 func (p *replyPart) Len() int { return p.to - p.from }
 
-// CopyTo implements partition.EvictedPart.
+// CopyTo implements partition.EvictedPart. An error closes the connection, so it repeats a failed download for
+// stallTimeout, unless the object is damaged.
 func (p *replyPart) CopyTo(dst []byte, from int) error {
+	var failedAt time.Time
 	for c := p.hold.by; ; {
 		bytes, awaited := p.cached()
 		if awaited == nil {
@@ -35,13 +40,24 @@ func (p *replyPart) CopyTo(dst []byte, from int) error {
 		}
 		select {
 		case <-awaited.done:
-			if awaited.err != nil {
-				return awaited.err
-			}
 		case <-c.gone:
 			return net.ErrClosed
 		case <-c.r.ctx.Done():
 			return errStopped
+		}
+		err := awaited.err
+		if err == nil {
+			continue
+		}
+		if failedAt.IsZero() {
+			failedAt = c.r.o.Clock.Now()
+		}
+		if archivestore.IsDamage(err) || c.r.o.Clock.Since(failedAt) >= stallTimeout {
+			return err
+		}
+		// The failed item expires after this delay, and `cached` then starts a new download.
+		if !clock.Wait(c.r.ctx, c.r.o.Clock, retryDelay(err), c.gone) || c.isGone() {
+			return err
 		}
 	}
 }
