@@ -21,7 +21,8 @@ the records that they lack.
 
 If a missing or corrupt object has stopped the restore, only the records of damaged objects are given up.
 The restore copies all other records to their offsets, and the command waits for that. An object that
-is denied or keeps failing may be intact, so the command then asks for --include-failing.
+is denied or keeps failing may be intact, so the restore stops at it unless you give --include-failing.
+That flag also covers the objects that the restore meets later. Repeat the command if a broker restarts.
 
 Otherwise, or with --now, the restore ends at once. Each partition keeps the records that were restored so
 far. The point's later records are missing, and new records get offsets after them.
@@ -47,7 +48,7 @@ func finishCommand(a *connect.App) *cobra.Command {
 					return err
 				}
 			}
-			return o.finish(ctx, c, number, *now)
+			return o.finish(ctx, c, number, *now, *includeFailing)
 		})
 	})
 }
@@ -86,7 +87,7 @@ func (f finishResult) write(p *page, _ bool) {
 	}
 }
 
-func (r *run) finish(ctx context.Context, c restore.Cluster, number int64, now bool) error {
+func (r *run) finish(ctx context.Context, c restore.Cluster, number int64, now, includeFailing bool) error {
 	plan, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, DryRun: true, SkipDamage: !now})
 	if err != nil {
 		return err
@@ -101,12 +102,13 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64, now b
 	if !agreed {
 		return err
 	}
-	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: plan.Shortfall.GoesOn})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: plan.Shortfall.GoesOn,
+		IncludeFailing: includeFailing})
 	if err != nil {
 		return err
 	}
 	if a.Shortfall.GoesOn {
-		return r.awaitFinished(ctx, c, number)
+		return r.awaitFinished(ctx, c, number, includeFailing)
 	}
 	return r.Show(newFinishResult(number, a), func(p *page, _ bool) {
 		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
@@ -114,8 +116,8 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64, now b
 }
 
 // awaitFinished waits until a restore that skips damaged objects has ended, and shows what the restore has given up.
-func (r *run) awaitFinished(ctx context.Context, c restore.Cluster, number int64) error {
-	f := &restoreWait{watcher: restore.Watcher{Clock: r.Clock, Number: number}}
+func (r *run) awaitFinished(ctx context.Context, c restore.Cluster, number int64, includeFailing bool) error {
+	f := &restoreWait{watcher: restore.Watcher{Clock: r.Clock, Number: number, KeepsFailing: !includeFailing}}
 	f.plan.Number = number
 	atOnce := fmt.Sprintf("`%s` ends it at once, without all that is not copied yet.",
 		shell.Holdfast("archive finish", fmt.Sprint(number)).With("--now"))
@@ -123,6 +125,8 @@ func (r *run) awaitFinished(ctx context.Context, c restore.Cluster, number int64
 	switch {
 	case err != nil:
 		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and ends by itself. %s", number, atOnce))
+	case f.stage == restore.Damaged && restore.FailingError(f.seen) != nil:
+		return restore.FailingError(f.seen)
 	case f.stage == restore.Damaged:
 		return failure.WithFix(fmt.Errorf("restore %d cannot go on: %s", number, display.Clean(restore.Damage(f.seen)[0].Text)), "%s",
 			atOnce)

@@ -64,9 +64,11 @@ const (
 	CheckLocal Kind = "check-here"
 	// ReadBack makes a broker read and verify objects. It uses Choice with the newest restore point, Tasks and
 	// NextRestore, and optionally Speedup. The reply has Outcomes.
-	ReadBack   Kind = "read-here"
-	Compare    Kind = "compare"    // Compare makes a leader compare Samples with its logs. The reply has Compared.
-	PointLocal Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
+	ReadBack Kind = "read-here"
+	Compare  Kind = "compare" // Compare makes a leader compare Samples with its logs. The reply has Compared.
+	// SkipFailing passes the IncludeFailing of a Finish call on to a broker. It uses Number.
+	SkipFailing Kind = "skip-failing"
+	PointLocal  Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
 )
 
 // Choice selects a restore point. The zero value selects the newest point of the cluster's own archive, or of the
@@ -105,6 +107,8 @@ type Call struct {
 	Beside bool `json:"beside,omitzero"`
 	// Force allows claiming an archive even if the cluster lacks some of the archive's records, or the owner is alive.
 	Force bool `json:"force,omitzero"`
+	// IncludeFailing extends SkipDamage to objects with the cause objects.Failing, which may be intact.
+	IncludeFailing bool `json:"include_failing,omitzero"`
 	// SkipDamage asks Finish to copy the records after damaged objects before the restore ends. A dry run
 	// tells in Shortfall.GoesOn whether damage has stopped the restore.
 	SkipDamage bool            `json:"skip_damage,omitzero"`

@@ -16,7 +16,7 @@ var permissions = map[Kind]Permission{
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
 	Restore: Administrators, Finish: Administrators, Throttle: Administrators, PreviewExpiry: Configurers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, GetOffsets: Brokers, GetGroups: Brokers,
-	UploadTo: Brokers, CheckLocal: Brokers, PointLocal: Brokers, ReadBack: Brokers, Compare: Brokers,
+	UploadTo: Brokers, CheckLocal: Brokers, PointLocal: Brokers, ReadBack: Brokers, Compare: Brokers, SkipFailing: Brokers,
 }
 
 // Permission returns who may send this kind of call. The result is zero for an unknown kind, and such calls are

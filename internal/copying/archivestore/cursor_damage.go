@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
@@ -25,7 +26,7 @@ func (c *Cursor) orRebuilt(ctx context.Context, e archive.Entry, damage error) (
 	if c.rebuilt == nil || !IsDamage(damage) {
 		return archive.ChunkList{}, damage
 	}
-	r := listRebuilder{a: c.a, id: c.id,
+	r := listRebuilder{a: c.a, id: c.id, failing: new(atomic.Pointer[objects.Error]),
 		lost: archive.LostList{From: max(e.From, c.part.From), To: e.To, Version: e.Version(), Break: c.part.Break, Kept: c.part.Kept}}
 	if e.Object == c.part.Manifest {
 		r.before = c.point
@@ -38,6 +39,9 @@ func (c *Cursor) orRebuilt(ctx context.Context, e archive.Entry, damage error) (
 		return archive.ChunkList{}, err
 	}
 	c.listDamage = damage
+	if failing := r.failing.Load(); failing != nil { // The holes get this cause, because their records may be intact.
+		c.listDamage = fmt.Errorf("%w, and %w", failing, damage)
+	}
 	c.rebuilt(damage)
 	return archive.ChunkList{Start: r.lost.From, Chunks: chunks}, nil
 }

@@ -19,7 +19,7 @@ const (
 	// An object counts as damaged once its reads have failed for failingFor, while other objects could be read. The
 	// error does not matter, because stores use the same statuses for throttling and for lost data.
 	failingFor = time.Minute
-	// confirmFor is how long a call still tries an object that already counts as damaged.
+	// confirmFor is how long a call still tries an object that already counts as damaged, or any with WithBriefRetries.
 	confirmFor = 3 * time.Second
 	// The pause between two reads of an object grows from failingPauseMin to failingPauseMax.
 	failingPauseMin, failingPauseMax = time.Second, 5 * time.Second
@@ -47,6 +47,14 @@ func newDiagnosingStore(store *objects.Guard, c clock.Clock) diagnosingStore {
 // knownDamageKey marks a context whose reads are of objects that the metadata already records as damaged.
 type knownDamageKey struct{}
 
+type briefRetriesKey struct{}
+
+// WithBriefRetries returns a context whose reads of a failing object end after a few seconds, with the cause
+// archivecall.Retriable. The object still counts as damaged once such reads add up to a minute.
+func WithBriefRetries(ctx context.Context) context.Context {
+	return context.WithValue(ctx, briefRetriesKey{}, true)
+}
+
 // Get reads an object. If the object keeps failing while other objects can be read, the error has the cause
 // objects.Failing. If the context ends before that is decided, the cause is archivecall.Retriable.
 func (j diagnosingStore) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
@@ -68,7 +76,8 @@ func (j diagnosingStore) Get(ctx context.Context, name string, from int64, most 
 			return nil, objects.Errorf(objects.Failing, "%s keeps failing while other objects can be read: %v", name, err)
 		}
 		undecided = objects.Errorf(archivecall.Retriable, "%s cannot be read, and counts as damaged if that lasts a minute: %v", name, err)
-		if !clock.Wait(ctx, j.clock, min(max(tried/4, failingPauseMin), failingPauseMax), nil) {
+		endsEarly := !isDamaged && tried >= confirmFor && ctx.Value(briefRetriesKey{}) != nil
+		if endsEarly || !clock.Wait(ctx, j.clock, min(max(tried/4, failingPauseMin), failingPauseMax), nil) {
 			return nil, undecided
 		}
 	}

@@ -110,3 +110,17 @@ func TestReadableAgain_DoesNotWaitForAFailingObject(t *testing.T) {
 		}
 	})
 }
+
+func TestGet_BriefRetriesAddUpToDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := refusingArchive(t, ".chunk", objects.Denied, time.Hour)
+		for tried := confirmFor; tried <= failingFor; tried += confirmFor {
+			began := time.Now()
+			_, err := a.get(WithBriefRetries(t.Context()), "t/0/a.chunk", 0, 1)
+			if took := time.Since(began); err == nil || took != confirmFor || isFailing(err) != (tried == failingFor) {
+				t.Fatalf("the read that should end at %v took %v, with the error %v", tried, took, err)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}

@@ -48,7 +48,7 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 	case archivecall.Restore:
 		a.Plan, err = s.o.Restorer.Begin(ctx, call, submit)
 	case archivecall.Finish:
-		a, err = s.o.Restorer.Finish(ctx, call, submit)
+		a, err = s.finishRestore(ctx, call, submit)
 	case archivecall.Throttle:
 		err = s.o.Restorer.Throttle(ctx, call.Throttling, submit)
 	case archivecall.PreviewExpiry:
@@ -58,6 +58,26 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 	}
 	a.Error = objects.ErrorOf(err)
 	return a
+}
+
+// finishRestore serves a Finish call, and passes its IncludeFailing on to the brokers. One that misses it stops at a
+// failing object, and the restore's status says so. A broker of 0.4.0 refuses the call, but always skips such objects.
+func (s *Service) finishRestore(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) (archivecall.Reply, error) {
+	a, err := s.o.Restorer.Finish(ctx, call, submit)
+	if err != nil || call.DryRun || !call.SkipDamage || !call.IncludeFailing {
+		return a, err
+	}
+	calls := map[kafka.BrokerID]archivecall.Call{}
+	for _, b := range s.o.Quorum.Image().Brokers() {
+		calls[b.ID] = archivecall.Call{Kind: archivecall.SkipFailing, Number: call.Number}
+	}
+	inParallel(calls, func(to kafka.BrokerID, skip archivecall.Call) {
+		if failed := s.call(ctx, to, skip).Error; failed != nil {
+			s.o.Log.Warn("a broker was not told to skip failing objects; repeat `holdfast archive finish` if the restore stops",
+				"restore", call.Number, "to", to, "error", failed)
+		}
+	})
+	return a, nil
 }
 
 func (s *Service) unknownCall(call archivecall.Call) error {
@@ -81,6 +101,8 @@ func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (
 		s.uploader.addTargets(call.Targets)
 	case archivecall.CheckLocal:
 		a.Checks = []archivecall.CheckResult{s.checkLocal(ctx, call.Choice.Archive, call.Sentinel)}
+	case archivecall.SkipFailing:
+		s.o.Restorer.SkipFailing(call.Number)
 	case archivecall.PointLocal:
 		a, err = s.requestPoint(call.After)
 	default:

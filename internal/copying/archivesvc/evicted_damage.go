@@ -127,14 +127,19 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 		texts = append(texts, fmt.Sprintf("the records of %d more objects", more))
 	}
 	text := strings.Join(texts, ", ")
-	if i := slices.IndexFunc(lost, mayBeIntact); i >= 0 && !decision.IncludeFailing {
-		if do {
-			return "", notGivenUp(image, lost[i])
-		}
-		text += "; " + failingAdvice
+	caveat := ""
+	if !decision.IncludeFailing && slices.ContainsFunc(lost, mayBeIntact) {
+		caveat = "; " + failingAdvice
 	}
 	if len(lost) == 0 || !do {
-		return text, nil
+		return text + caveat, nil
+	}
+	// A manifest or page may owe its cause to a chunk that is readable by now. Only the repair finds that out, and it
+	// keeps what still fails.
+	for _, f := range lost {
+		if f.IsChunk() && mayBeIntact(f) && !decision.IncludeFailing {
+			return "", notGivenUp(image, f)
+		}
 	}
 	s.failingConsents.set(image, id, decision.IncludeFailing)
 	command := controller.GiveUpEvicted{Claim: controller.ClaimOf(image.Archive()), ID: id, By: decision.By, Reason: decision.Reason}
@@ -147,7 +152,7 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 	defer cancel()
 	for slices.ContainsFunc(s.o.Quorum.Image().LostObjectsOf(id), (*meta.DamagedObject).IsGivenUp) {
 		if !s.wait(ctx, giveUpPause, nil) {
-			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then", nil
+			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then" + caveat, nil
 		}
 	}
 	image = s.o.Quorum.Image()

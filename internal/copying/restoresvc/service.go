@@ -51,6 +51,8 @@ type Damage struct {
 type Service struct {
 	o        Options
 	watchers map[int64]*restoreWatcher // watchers is used only by the goroutine of Run.
+	// skipsFailing has the restore numbers that were passed to SkipFailing as its keys.
+	skipsFailing sync.Map
 
 	mu      sync.Mutex
 	stalled map[int64]*objects.Error

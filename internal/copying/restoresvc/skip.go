@@ -33,6 +33,10 @@ func (s *Service) canSkipDamage(x restoreProgress) bool {
 	return x.restore.SkipsDamage
 }
 
+// SkipFailing lets a restore that skips damage also give up objects that may be intact. The metadata does not record
+// this, so after a restart this broker stops at such objects until an operator decides again.
+func (s *Service) SkipFailing(number int64) { s.skipsFailing.Store(number, true) }
+
 // readOrSkip reads batches from the offset `from` on, and reports the damage that it meets. For offsets that the
 // restore has given up, it returns a gap even if their object is back, so that every leader copies the same log.
 func (l *pointFetcher) readOrSkip(ctx context.Context, point *loadedPoint, w mirrorsource.FetchPartition, from kafka.Offset,
@@ -73,6 +77,9 @@ func (l *pointFetcher) skip(ctx context.Context, cursor *archivestore.Cursor, id
 	to, damage := cursor.Unreadable(ctx, from)
 	if damage == nil {
 		return cursor.Read(ctx, from, 0)
+	}
+	if _, maySkip := l.s.skipsFailing.Load(l.restore.Number); !maySkip && objects.CauseOf(damage) == objects.Failing {
+		return archivestore.Piece{}, damage
 	}
 	replica, _ := l.s.o.Broker.ByID(id.TopicID, id.Partition) // Cluster health reports replicas that fail to open.
 	if to == from || replica == nil {

@@ -72,7 +72,8 @@ type outcome struct {
 }
 
 func (r *Reader) download(it *item, l location) {
-	ctx, id := objects.WithIdleTimeout(r.ctx, storeTimeout), it.of.id
+	// Long retries of a few failing objects would take all of downloadsMax from the healthy partitions.
+	ctx, id := archivestore.WithBriefRetries(objects.WithIdleTimeout(r.ctx, storeTimeout)), it.of.id
 	var got outcome
 	var content []byte
 	if content, got.parts, got.err = r.get(ctx, id, l); got.err == nil && l.Level == archivestore.LevelRecords {

@@ -37,6 +37,8 @@ const (
 type Watcher struct {
 	Clock  clock.Clock
 	Number int64
+	// KeepsFailing is true if the restore was told to skip damage, but not the objects that may be intact.
+	KeepsFailing bool
 
 	damagedSince time.Time // damagedSince is when damage was first reported, or zero if the last status had none.
 }
@@ -66,7 +68,7 @@ func (w *Watcher) Observe(s archivecall.Status) (archivecall.RestoreStatus, Stag
 
 func (w *Watcher) running(r archivecall.RestoreStatus) Stage {
 	limit := DamageFor
-	if r.SkipsDamage {
+	if r.SkipsDamage && (!w.KeepsFailing || FailingError(r) == nil) {
 		limit = skippingFor
 	}
 	switch {
@@ -95,11 +97,20 @@ func Errors(r archivecall.RestoreStatus) (list []objects.Error) {
 // RefuseFailing returns an error if the restore `number` has stopped at an object that is neither missing nor corrupt.
 func RefuseFailing(s archivecall.Status, number int64) error {
 	for _, r := range s.Restores {
-		for _, e := range Errors(r) {
-			if r.Number == number && e.Cause == objects.Failing {
-				return failure.WithFix(fmt.Errorf("restore %d waits for an object that may be intact: %s", number, e.Text),
-					"Make the object readable, and the restore goes on. If its data is gone for good, add --include-failing.")
-			}
+		if r.Number == number {
+			return FailingError(r)
+		}
+	}
+	return nil
+}
+
+// FailingError is like RefuseFailing for the status of one restore.
+func FailingError(r archivecall.RestoreStatus) error {
+	for _, e := range Errors(r) {
+		if e.Cause == objects.Failing {
+			return failure.WithFix(fmt.Errorf("restore %d waits for an object that may be intact: %s", r.Number, e.Text),
+				"Make the object readable, and the restore goes on. If its data is gone for good, repeat this command with "+
+					"--include-failing.")
 		}
 	}
 	return nil

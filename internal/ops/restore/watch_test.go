@@ -52,3 +52,12 @@ func TestRefuseFailing_OnlyForAnObjectThatMayBeIntact(t *testing.T) {
 		}
 	}
 }
+
+func TestWatcher_DoesNotWaitForASkipThatWasNotAllowed(t *testing.T) {
+	for cause, want := range map[objects.Cause]Stage{objects.Failing: Damaged, objects.Missing: Running} {
+		w := Watcher{Clock: clock.Real{}, KeepsFailing: true, damagedSince: time.Now().Add(-DamageFor)}
+		if got := w.running(archivecall.RestoreStatus{SkipsDamage: true, Stalled: &objects.Error{Cause: cause}}); got != want {
+			t.Errorf("%s: got the stage %d, want %d", cause, got, want)
+		}
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
+	"holdfast/tests/harness/polling"
 )
 
 func denyReads(v fixture.ArchiveCluster, name string) (allow func()) {
@@ -31,11 +32,20 @@ func wantRecoverRefused(v fixture.ArchiveCluster) {
 	}
 }
 
+// readUntilLost retries as a consumer does, until a loss is recorded.
+func readUntilLost(v fixture.ArchiveCluster) {
+	v.T.Helper()
+	polling.Within(5*time.Minute).Until(v.T, "a loss is open", func() bool {
+		v.Records("orders")
+		return v.Metadata().OpenLosses() > 0
+	})
+}
+
 func TestFailing_RecoverKeepsADeniedChunk(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v, want := startWithEvictedChunks(t)
 		allow := denyReads(v, v.Stored(".chunk")[1])
-		v.Records("orders")
+		readUntilLost(v)
 		awaitTrouble(v, archivestatus.EvictedLost, trouble.Problem)
 		if said := fmt.Sprint(archivestatus.Findings(v.State())); !strings.Contains(said, "may be intact") {
 			t.Errorf("health says %s", said)
@@ -111,4 +121,61 @@ func TestFailing_ARestoreNamesTheChunkAndGoesOnWhenItIsBack(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	})
+}
+
+func TestFailing_RecoverOfALostManifestWaitsOnlyWhileAChunkIsDenied(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v, want := startWithEvictedChunks(t)
+		chunks, leader := v.Stored(".chunk"), int32(v.Brokers[0].ID)
+		allow := denyReads(v, chunks[0])
+		for _, name := range append(v.Stored(".manifest"), chunks[1]) {
+			v.Must(v.Store.Remove(name))
+		}
+		readUntilLost(v)
+		text := brokertest.RecoverOrders(t, v.Admin, leader, "gone", true)
+		if <-time.After(2 * time.Minute); !strings.Contains(text, "--include-failing") || v.Metadata().OpenLosses() != 1 {
+			t.Fatalf("the answer is %s, and the ledger has %s", text, ledger(v))
+		}
+		allow()
+		if text := brokertest.RecoverOrders(t, v.Admin, leader, "gone", true); !strings.HasPrefix(text, "0 ") {
+			t.Fatalf("the answer is %s", text)
+		}
+		if got := v.Records("orders"); !slices.Equal(got, slices.Delete(want, 3, 6)) {
+			t.Errorf("a consumer gets %q", got)
+		}
+	})
+}
+
+func TestFailing_ARestoreSkipsALaterDeniedChunkOnlyWithTheFlag(t *testing.T) {
+	for name, c := range map[string]struct {
+		brokers        int
+		lacksManifests bool
+	}{"listed": {3, false}, "in a rebuilt list": {1, true}} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Bubble(t, func(t *testing.T) {
+				v := fixture.StartArchiveCluster(t, 1)
+				backUpThreeChunks(v)
+				want, chunks := v.Records("orders")[3:6], v.Stored(".chunk")
+				v.StopAll()
+				w, gone := v.Another(c.brokers), []string{chunks[0]}
+				if c.lacksManifests {
+					gone = append(gone, w.Stored(".manifest")...)
+				}
+				for _, name := range gone {
+					w.Must(w.Store.Remove(name))
+				}
+				denyReads(w, chunks[2])
+				finish := archivecall.Call{Kind: archivecall.Finish, Number: w.BeginRestore(fixture.RestoreOrders), SkipDamage: true}
+				w.Call(finish)
+				if <-time.After(4 * time.Minute); restore.RefuseFailing(w.State(), finish.Number) == nil {
+					t.Fatalf("the restore does not wait for the denied chunk: %+v", w.State().Restores)
+				}
+				finish.IncludeFailing = true
+				w.Call(finish)
+				if r := w.AwaitRestore(finish.Number); r.SkippedOffsets != 6 || !slices.Equal(w.Records("orders"), want) {
+					t.Errorf("%+v has %q", r, w.Records("orders"))
+				}
+			})
+		})
+	}
 }
