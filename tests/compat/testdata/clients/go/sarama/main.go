@@ -73,7 +73,8 @@ func (client) Produce(r proto.Request, emit proto.Emit) error {
 		if r.Partition < 0 {
 			key = "k" + strconv.Itoa(i)
 		}
-		messages = append(messages, &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Key: sarama.StringEncoder(key), Value: sarama.StringEncoder(proto.Value(i)),
+		messages = append(messages, &sarama.ProducerMessage{Topic: r.Topic, Partition: r.Partition, Key: sarama.StringEncoder(key),
+			Value:     sarama.StringEncoder(proto.Value(i)),
 			Timestamp: r.At(i), Headers: []sarama.RecordHeader{{Key: []byte("n"), Value: []byte(strconv.Itoa(i))}}})
 	}
 	if err := p.SendMessages(messages); err != nil {
