@@ -126,11 +126,11 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 		c.inTTY = true
 		code := c.run(t, append(strings.Fields(line), "-b", addr)...)
 		said := c.err.String()
-		if (code == 0) != (count == "") || !strings.Contains(said, count) || strings.Contains(said, "; about") {
+		if (code == 0) != (count == "") || !strings.Contains(said, count) || strings.Contains(said, "; at most") {
 			t.Errorf("%s: status %d, want %q: %s", line, code, count, said)
 		}
 	}
-	const three = "This permanently deletes about 3 record(s) of t that exist now on"
+	const three = "This permanently deletes at most 3 record(s) of t that exist now on"
 	refused("cluster config set log.retention.ms=0", three)
 	refused("cluster config set --delete log.retention.ms", three)
 	refused("cluster config set log.cleanup.policy=compact", "This permanently deletes")
@@ -143,5 +143,5 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 	at("", "cluster config set --delete log.retention.ms --broker 1").want(t, 0, "warning: "+three)
 	refused("cluster config set --delete deletion.paused", three)
 	refused("cluster config set --delete log.retention.ms", "")
-	refused("topic alter own --delete retention.ms", "about 1 record(s) of own")
+	refused("topic alter own --delete retention.ms", "at most 1 record(s) of own")
 }

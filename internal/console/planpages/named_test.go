@@ -17,8 +17,8 @@ func TestNamedGroups(t *testing.T) {
 	d.get(change+"retention.groups&value=biling", "There is no group biling yet")
 	d.confirm(d.get(change+"retention.groups&value=billing", "The brokers accept this value"), "")
 	d.Await("the group is named", func() bool { return d.setting("orders", "retention.groups") == "billing" })
-	d.get(change+"retention.ms&value=1000", "about 1 record ", "except to records that are kept for group billing")
-	d.get(change+"retention.groups&value=", "about 3 records", "no longer wait for group billing", "Groups that have not read them")
-	d.get(change+"retention.groups.max.ms&value=3600000", "about 3 records", "no longer wait for group billing")
+	d.get(change+"retention.ms&value=1000", "at most 1 record ", "except to records that are kept for group billing")
+	d.get(change+"retention.groups&value=", "at most 3 records", "no longer wait for group billing", "Groups that have not read them")
+	d.get(change+"retention.groups.max.ms&value=3600000", "at most 3 records", "no longer wait for group billing")
 	d.get("/change/delete-topic?topic=orders", "This topic keeps its records for group billing")
 }

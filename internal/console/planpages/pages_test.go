@@ -167,7 +167,7 @@ func retention(d fixture) {
 	// Records become due for deletion, and then a group appears that has not read them. Each is a new kind of loss
 	// and needs a new confirmation.
 	d.write("kept", 3*time.Hour, 3*time.Hour)
-	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "permanently deletes about 2 records")
+	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "permanently deletes at most 2 records")
 	d.commit("late", "kept", 1)
 	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "late 1")
 	other := shown

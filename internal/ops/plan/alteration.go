@@ -44,8 +44,8 @@ type Expiry struct {
 	// Most is the worst case. It exceeds Records if retention.bytes decides, because the oldest records may be the
 	// smallest.
 	Most int64
-	// AtMost is true if Records is an upper bound. Otherwise Records is an estimate, because only whole segments
-	// are deleted.
+	// AtMost is true if Records is an upper bound. A count by age is one, because only whole segments are deleted, and
+	// backfilled segments age from their last write. A count by size is an estimate.
 	AtMost  bool
 	Unread  []Unread // Unread lists the groups that have not read all of these records, with the largest count first.
 	Unknown error
@@ -106,14 +106,12 @@ func (a Alteration) Kinds() []Kind {
 // Expire counts the existing records that retention will delete under the new settings. Records that are kept for
 // the groups in retention.groups are not counted.
 func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expiry {
-	e, value := Expiry{AtMost: c.Before.IsCompacted()}, c.Before.after(c.Configs)
+	e, value := Expiry{}, c.Before.after(c.Configs)
 	if !strings.Contains(value(PolicyKey), "delete") {
 		return e
 	}
 	kept, unknown := spansOf(ctx, adm, c.Topic)
-	if e.Unknown = unknown; unknown != nil {
-		e.AtMost = false
-	}
+	e.Unknown = unknown
 	if c.Before.IsCompacted() { // Compaction may have removed the records at the first offsets.
 		first, _ := offsetsAfter(ctx, adm, c.Topic, 0, kept) // If this request fails, the count is merely too high.
 		for p, offset := range first {
@@ -144,6 +142,7 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 	}
 	held, unknown := heldFrom(ctx, adm, c.Topic, kept, now)
 	e.Unknown = cmp.Or(e.Unknown, unknown)
+	e.AtMost = e.Unknown == nil
 	lost := map[int32]loss{}
 	for p, s := range kept {
 		l := certainLoss(span{s.from, max(s.from, young[p])})
