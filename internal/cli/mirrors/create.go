@@ -195,6 +195,9 @@ func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 		p.Line("warning: %s", text)
 	}
 	p.Line("Disks: %s.", plan.Room)
+	if len(plan.Tiered) > 0 {
+		p.Line("warning: %s: %s", display.SomeNames(plan.Tiered), cutover.TieredWarning)
+	}
 	if plan.Room.IsShort() {
 		p.Line("warning: the copy does not fit. It pauses when a disk is full, and that disk then refuses the writes of other topics, too")
 	}

@@ -135,6 +135,9 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 func (r missingRecords) text() string {
 	where := fmt.Sprintf("Partition %d of %s on %s", r.Partition, r.Topic, r.Cluster)
 	unread := "Damage that no reader and no scrub has met yet is not listed.\n" + r.howToLook() + ".\n"
+	if r.Executed && strings.Contains(r.Missing, archivecall.NoneGivenUp) {
+		return fmt.Sprintf("%s, led by broker %d, was missing %s.\n\n%s", where, r.Leader, r.Missing, unread)
+	}
 	if r.Executed {
 		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n\n%s", where, r.Leader, r.Missing, unread)
 	}

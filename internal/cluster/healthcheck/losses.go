@@ -15,8 +15,30 @@ func OpenLosses(image *meta.Image) Check {
 		c.Damage = true
 		c.Reason = fmt.Sprintf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
 			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, ListNames(places))
+		if mayAllBeIntact(image.Losses(), slices.Collect(image.DamagedObjects()), image.IsLost) {
+			c.Reason = fmt.Sprintf("evicted records cannot be read, but may be intact, in %s. "+
+				"`holdfast archive status` names their objects, and this message ends when those are readable again", ListNames(places))
+		}
 	}
 	return c
+}
+
+// failingCause is the cause of a damaged object that cannot be read, but is neither missing nor corrupt.
+const failingCause = "failing"
+
+// mayAllBeIntact reports whether every open loss concerns only objects that keep failing and are still needed.
+func mayAllBeIntact(losses []*meta.Incident, damaged []*meta.DamagedObject, isNeeded func(*meta.DamagedObject) bool) bool {
+	hasFailing, hasOther := map[int64]bool{}, map[int64]bool{}
+	for _, f := range damaged {
+		if f.Cause == failingCause && isNeeded(f) {
+			hasFailing[f.Loss] = true
+		} else {
+			hasOther[f.Loss] = true
+		}
+	}
+	return !slices.ContainsFunc(losses, func(x *meta.Incident) bool {
+		return x.IsOpen() && x.Cause != meta.TailSetAside && (!hasFailing[x.Number] || hasOther[x.Number])
+	})
 }
 
 const (

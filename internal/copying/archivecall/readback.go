@@ -127,6 +127,9 @@ type ReadBackStatus struct {
 // not advise a restore of records that the archive itself has lost.
 const EvictedOffsets = "evicted offsets"
 
+// NoneGivenUp follows the description of lost objects if `topic recover` has put no gap in their place.
+const NoneGivenUp = "none of these evicted records had to be given up"
+
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
 // take as long as its interval.
 func (r *ReadBackStatus) ScrubAgeMax() time.Duration { return 2*r.ScrubInterval + FailureGrace }

@@ -78,6 +78,8 @@ type BrokerStatus struct {
 	// partition.
 	Failing []PartitionError `json:"failing,omitzero"`
 	Backlog int64            `json:"backlog"` // Backlog estimates the bytes that are not uploaded yet.
+	// UploadLimit is the operator's limit in bytes per second while an upload waits for it, and otherwise 0.
+	UploadLimit int64 `json:"upload_limit,omitzero"`
 	// Deletions lists the kinds of deletion that are in progress or failing.
 	Deletions []Deletion `json:"deletions,omitzero"`
 	// Uploaded counts bytes, Deleted counts objects, and Failures counts failed store calls, all since the broker

@@ -155,13 +155,30 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then" + caveat, nil
 		}
 	}
+	before := image.LastIncident()
 	image = s.o.Quorum.Image()
 	for _, old := range lost {
 		if f := image.DamagedObject(old.DamageKey); f != nil && image.IsLost(f) {
 			return "", notGivenUp(image, f)
 		}
 	}
+	if !mayHaveGaps(image.Losses(), before, lost) {
+		return text + "; " + archivecall.NoneGivenUp, nil
+	}
 	return text + "; what was intact is kept, and `holdfast loss list` has the offsets that were given up", nil
+}
+
+// mayHaveGaps reports whether the loss ledger may list records of the objects as given up. Every such entry after the
+// number `before` counts, because entries can omit ranges. An earlier one counts if it overlaps, because it is not repeated.
+func mayHaveGaps(losses []*meta.Incident, before int64, lost []*meta.DamagedObject) bool {
+	overlaps := func(r meta.Range) bool {
+		return slices.ContainsFunc(lost, func(f *meta.DamagedObject) bool {
+			return r.Topic == f.Topic && r.Partition == f.ID.Partition && (!f.IsChunk() || r.From < f.To && f.From < r.To)
+		})
+	}
+	return slices.ContainsFunc(losses, func(x *meta.Incident) bool {
+		return x.Cause == meta.RecordsDeclaredLost && (x.Number > before || slices.ContainsFunc(x.Ranges, overlaps))
+	})
 }
 
 const failingAdvice = "an object that keeps failing may be intact, as in Glacier or under a disabled key, so make it readable, " +

@@ -2,6 +2,7 @@ package archivesvc
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -46,6 +47,14 @@ func (l *rateLimit) admit(ctx context.Context, cost float64) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// awaitedRate returns the rate if it is limited and a call is waiting, and otherwise 0.
+func (l *rateLimit) awaitedRate() int64 {
+	if rate := l.perSecond(); len(l.turn) > 0 && rate > 0 && rate < math.MaxInt64 {
+		return rate
+	}
+	return 0
 }
 
 // limitedUploads is a store whose writes keep to a limit in bytes per second.

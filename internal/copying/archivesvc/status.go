@@ -73,6 +73,7 @@ func (s *Service) BrokerStatus() archivecall.BrokerStatus {
 	s.monitor.fillStatus(&w)
 	w.Rules = s.lifecycle.known(image.Archive())
 	s.uploader.fillStatus(image, &w)
+	w.UploadLimit = s.uploader.limit.awaitedRate()
 	s.sweeper.fillStatus(&w)
 	for _, c := range []*deletionRetry{s.expirer.expireRetry, s.expirer.deleteRetry, s.purger.retry, s.sweeper.retry, s.orphans.retry} {
 		c.fillStatus(&w)

@@ -28,6 +28,7 @@ const (
 	Unscrubbed    objects.Cause = "unscrubbed"
 	Yielding      objects.Cause = "yielding"
 	Damaged       objects.Cause = "damaged"
+	UploadLimited objects.Cause = "upload-limited"
 	EvictedLost   objects.Cause = "evicted-lost"
 )
 

@@ -27,6 +27,8 @@ const (
 	fillWarning = 0.8
 	// fullSoon is how near a full disk must be for stuck eviction to fail the health check.
 	fullSoon = 24 * time.Hour
+
+	uploadRateKey = "remote.log.manager.copy.max.bytes.per.second"
 )
 
 // tierFindings reports on tiered topics. A cluster can have such topics without owning an archive.
@@ -78,7 +80,8 @@ func tierFindings(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-// backlogFindings warns if the records of tiered topics are written faster than they become evictable.
+// backlogFindings warns if the records of tiered topics are written faster than they become evictable, and names
+// a rate limit that delays uploads.
 func backlogFindings(s archivecall.Status) (all []Finding) {
 	const fix = "The disks fill until this ends. Raise or remove %s if set, check the store and the network, or add brokers."
 	for _, b := range s.Brokers {
@@ -86,7 +89,10 @@ func backlogFindings(s archivecall.Status) (all []Finding) {
 			all = append(all, Finding{Severity: trouble.Warning, Cause: BacklogGrows,
 				Text: fmt.Sprintf("broker %d: uploads keep falling behind; their backlog has grown for %s", b.Broker,
 					ageText(b.Tier.BacklogGrowsFor)),
-				Fix: fmt.Sprintf(fix, "remote.log.manager.copy.max.bytes.per.second")})
+				Fix: fmt.Sprintf(fix, uploadRateKey)})
+		}
+		if b.UploadLimit > 0 {
+			all = append(all, uploadLimitFinding(s, b))
 		}
 	}
 	// A read-back that keeps up finishes each restore point before the next one is due to be read.
@@ -98,12 +104,23 @@ func backlogFindings(s archivecall.Status) (all []Finding) {
 	return all
 }
 
+// uploadLimitFinding is a warning only if eviction or restore points are late, because a limit is meant to delay uploads.
+func uploadLimitFinding(s archivecall.Status, b archivecall.BrokerStatus) Finding {
+	f := Finding{Severity: trouble.Passing, Cause: UploadLimited,
+		Text: fmt.Sprintf("broker %d: uploads wait for the limit %s=%d", b.Broker, uploadRateKey, b.UploadLimit),
+		Fix:  "If producers write faster than that, raise the limit with `holdfast cluster config set`."}
+	if b.Tier != nil && len(b.Tier.Stuck) > 0 || s.Lacking > 0 || s.Exposure() > s.AgeMax() {
+		f.Severity = trouble.Warning
+	}
+	return f
+}
+
 func stuckFinding(b archivecall.BrokerStatus) Finding {
 	w := b.Tier
 	f := Finding{Severity: trouble.Warning, Cause: EvictionStuck,
 		Text: fmt.Sprintf("broker %d: eviction has been stuck for %s in %s", b.Broker, ageText(w.StuckFor),
 			partitionsText(w.Stuck, w.StuckCount)),
-		Fix: "No record is lost, but a full disk refuses writes. `holdfast archive status` shows what delays uploads and reading back."}
+		Fix: "No record is lost, but a full disk refuses writes. Check the rate limits, and try the store with `holdfast archive check`."}
 	if w.FullIn > 0 {
 		f.Text += "; at the present rate, the broker's disk is full in " + longText(w.FullIn)
 	}

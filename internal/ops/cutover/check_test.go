@@ -35,3 +35,11 @@ func TestCheck_NamesStreamsGroupsAndIsNotMisledByABusyOne(t *testing.T) {
 		t.Errorf("%+v", r.Findings)
 	}
 }
+
+func TestCopyPlan_NamesTheTopicsThatAreTieredAtTheSource(t *testing.T) {
+	p := CopyPlan{Topics: []PlannedMirror{{Topic: "local"}, {Topic: "tiered"}, {Topic: "unknown"}}}
+	p.noteTiered(map[string]map[string]string{"local": {"remote.storage.enable": "false"}, "tiered": {"remote.storage.enable": "true"}})
+	if !slices.Equal(p.Tiered, []string{"tiered"}) {
+		t.Errorf("got %v", p.Tiered)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
@@ -53,6 +54,8 @@ type CopyPlan struct {
 	Room   ops.DiskSpace   `json:"room"`
 	// Unidentified names the topics that have no topic id at the source.
 	Unidentified []string `json:"without_ids,omitzero"`
+	// Tiered names the topics that are tiered at the source. Their sizes and Room omit the evicted records.
+	Tiered []string `json:"tiered_at_source,omitzero"`
 	// Pattern is the link's current topic pattern, if the link is already a standby.
 	Pattern string `json:"standby_of,omitzero"`
 	// Replaces is the standby's previous topic pattern, which the new pattern replaces.
@@ -118,7 +121,22 @@ func (l Link) PlanCopy(ctx context.Context, c CreateRequest) (CopyPlan, error) {
 	if unsized != nil {
 		plan.Room.Needed, plan.Room.Unknown = NotKnown, unsized.Error()
 	}
+	// An error is ignored, because the settings only add a warning.
+	if settings, err := l.settings(ctx, slices.Concat(plan.NamesWith(ToCreate), plan.NamesWith(Exists))); err == nil {
+		plan.noteTiered(settings)
+	}
 	return plan, ctx.Err()
+}
+
+// TieredWarning is the warning for the topics in CopyPlan.Tiered.
+const TieredWarning = "the source is tiered. Its evicted records are copied too, but the size and the needed disk space do not count them"
+
+func (p *CopyPlan) noteTiered(ofSource map[string]map[string]string) {
+	for _, t := range p.Topics {
+		if strings.EqualFold(ofSource[t.Topic][config.RemoteStorageKey], "true") {
+			p.Tiered = append(p.Tiered, t.Topic)
+		}
+	}
 }
 
 // sizes returns the size of one replica of each topic at the source. The map is nil if there is an error.
