@@ -27,6 +27,10 @@
 //
 // TestGuideClientsAreSafe runs the producers and consumers of docs/guide/clients.md.
 //
+// TestClientsRunThroughFailovers measures the pauses in docs/guide/failover.md, on the cluster of tests/harness/production.
+// HOLDFAST_FAILOVER_KAFKA=1 runs it against Apache Kafka. HOLDFAST_FAILOVER_CLIENTS (such as java,aiokafka-remedy) and
+// HOLDFAST_FAILOVER_FAULTS (leader,coordinator,restart,balance) choose a part, and HOLDFAST_RIG_ROUNDS repeats it.
+//
 // TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
 //
 // The tests called TestSigns run six clients in programs that ignore errors (careless_test.go). Brokers may not count more

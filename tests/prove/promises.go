@@ -322,6 +322,13 @@ var promises = []promise{
 		leftOut: onlyRounds,
 	},
 	{
+		text: "Six clients lose and skip no acknowledged record during kills, rolling restarts and balances, and their " +
+			"transactions copy each record once",
+		suites:  "pauses",
+		tests:   "TestClientsRunThroughFailovers",
+		leftOut: "runs of librdkafka, franz-go, KafkaJS and aiokafka without the guide's remedies",
+	},
+	{
 		text:   "In a secured cluster with network latency, an upgrade from version 0.4.0 and its rollback lose no write or commit",
 		suites: "production",
 		tests:  "TestUpgradeInProduction",

@@ -68,6 +68,12 @@ const guideShareTests = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$
 // dropEvidenceTests matches the tests of package compat about detecting records that producers drop.
 const dropEvidenceTests = "^TestSigns"
 
+// clientFailoverTest matches the test of package compat that measures the clients' pauses.
+const clientFailoverTest = "^TestClientsRunThroughFailovers$"
+
+// ownSuites matches the tests of package compat that other suites than compat and compat3 run.
+const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests + "|" + clientFailoverTest
+
 // overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
@@ -101,15 +107,16 @@ var suites = []suite{
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", manyBrokers + "|" + exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests},
+		args: []string{"-skip", manyBrokers + "|" + ownSuites},
 		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},
 	{name: "compat3", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
-		args: []string{"-skip", oneBroker + "|" + exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests},
+		args: []string{"-skip", oneBroker + "|" + ownSuites},
 		env:  []string{"HOLDFAST_COMPAT_BROKERS=3"}},
 	{name: "programs", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 2, args: []string{"-run", exactlyOnce},
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
 	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideShareTests}},
 	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
+	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, args: []string{"-run", clientFailoverTest}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},
 	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, divisor: 10, ci: everyTest},

@@ -44,7 +44,7 @@ func TestInternalTopics_GrowWhileCommitsContinue(t *testing.T) {
 			}
 		}
 		f.Brokers[0].Kill(1)
-		f.AwaitISR(c, kafka.OffsetsTopic, 0, 2)
+		f.AwaitISR(c, kafka.OffsetsTopic, 0, 2) // Otherwise franz-go would cache the dead coordinator, and keep asking it.
 		if got := f.Committed("g", "t"); got != last {
 			t.Errorf("without the first replica, the offset is %d, want %d", got, last)
 		}

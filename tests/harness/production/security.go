@@ -90,3 +90,6 @@ func (c *Cluster) writeFile(name string, lines ...string) string {
 	must(c.t, os.WriteFile(c.path(name), fmt.Appendln(nil, strings.Join(lines, "\n")), 0o600))
 	return c.path(name)
 }
+
+// Authority returns the path of the PEM file that clients must trust.
+func (c *Cluster) Authority() string { return c.path(authorityFile) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -33,6 +34,14 @@ const (
 // Franz returns the user's TLS and SASL options for franz-go.
 func (u User) Franz() []kgo.Opt {
 	return []kgo.Opt{kgo.DialTLSConfig(u.trust.Clone()), kgo.SASL(scram.Auth{User: u.Name, Pass: u.Password}.AsSha512Mechanism())}
+}
+
+// NewClient returns a client that logs in as the user, and is closed when the test ends.
+func (u User) NewClient() *kgo.Client {
+	cl, err := kgo.NewClient(append(u.Franz(), kgo.SeedBrokers(strings.Split(u.c.Addr(), ",")...), kgo.MetadataMinAge(time.Second/10))...)
+	must(u.c.t, err)
+	u.c.t.Cleanup(cl.Close)
+	return cl
 }
 
 // Properties returns the path of a client configuration with the brokers' addresses and the user's login.

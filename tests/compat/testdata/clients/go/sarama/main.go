@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"holdfast.test/clients/proto"
+	"holdfast.test/clients/saramalogin"
 )
 
 func main() { proto.Main("github.com/IBM/sarama", client{}) }
@@ -42,7 +43,7 @@ func config(r proto.Request) (*sarama.Config, error) {
 	if r.Login == nil {
 		return c, nil
 	}
-	return c, logIn(c, r.Login)
+	return c, saramalogin.Configure(c, r.Login)
 }
 
 // kept is the producer of requests in mode kept.

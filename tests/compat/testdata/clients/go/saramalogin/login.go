@@ -1,4 +1,5 @@
-package main
+// Package saramalogin sets up TLS and SASL for sarama.
+package saramalogin
 
 import (
 	"github.com/IBM/sarama"
@@ -7,7 +8,8 @@ import (
 	"holdfast.test/clients/proto"
 )
 
-func logIn(c *sarama.Config, l *proto.Login) (err error) {
+// Configure adds the login to c.
+func Configure(c *sarama.Config, l *proto.Login) (err error) {
 	c.Net.TLS.Enable = true
 	if c.Net.TLS.Config, err = l.TLS(); err != nil {
 		return err
