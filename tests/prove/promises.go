@@ -251,6 +251,12 @@ var promises = []promise{
 		core: true,
 	},
 	{
+		text:   "An offsets topic with one replica grows to three during an upgrade from version 0.4.0, while commits continue",
+		suites: "cluster",
+		tests:  "TestUpgradeGrowsTheOffsetsTopic",
+		plain:  true,
+	},
+	{
 		text:    "TLS, authentication and ACLs can be enabled on a running cluster without rejecting any client request",
 		suites:  "cluster",
 		tests:   "TestClosingAnOpenCluster",
@@ -486,6 +492,12 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "The guide's recipe deletes keys that Java, librdkafka and sarama have written",
+		suites: "compat",
+		tests:  "TestGuideDeletesKeysOfEveryClient",
+		plain:  true,
+	},
+	{
 		text:   "A mirror link copies Apicurio's schemas with their ids, and after the promotion the records decode without Apicurio",
 		suites: "compat",
 		tests:  "TestLinkFollowsApicurio",
@@ -563,6 +575,12 @@ var promises = []promise{
 		tests:   "TestHundredPartitionsAreServedSoon",
 		figures: true,
 		leftOut: "the limit of 10 seconds, and partitions with more than two records",
+	},
+	{
+		text:   "Fifty consumers of mixed speeds replay 200 evicted partitions without a disconnect, in bounded memory",
+		suites: "tiering",
+		tests:  "TestManyConsumersReplay",
+		plain:  true,
 	},
 	{
 		text: "No schema id ever refers to a different schema, through broker kills, power cuts, a forced recovery, a restore and " +
