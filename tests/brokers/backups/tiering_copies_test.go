@@ -111,7 +111,9 @@ func TestTieredCopy_AMirrorWarnsUntilItIsTiered_AndThenWaitsForEviction(t *testi
 		v := startWithOldOrders(t, 1)
 		w := v.Another(1, append([]string{"mirror.link." + fixture.LinkName + ".bootstrap.servers", v.Addresses()}, fastEviction...)...)
 		s := fixture.Sites{T: t, Source: v.TxnCluster, Target: w.TxnCluster}
-		says := func(text string) bool { return strings.Contains(fmt.Sprint(mirrorstatus.Summarize(s.Status()).Problems), text) }
+		says := func(text string) bool {
+			return strings.Contains(fmt.Sprint(mirrorstatus.Summarize(s.Status()).Problems), text)
+		}
 		w.Call(archivecall.Call{Kind: archivecall.Init, Beside: true})
 		wantRoom := shrinkDisk(t, w.Brokers[0])
 		s.Call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}, Throttle: new(int64(copyRate))})
