@@ -422,3 +422,9 @@ func (l *Log) takeTurn() {
 }
 
 func (l *Log) endTurn() { l.turn.End() }
+
+// AwaitDiskWork waits for the checkpoints, deletions and other changes of the log's files that are running or queued.
+func (l *Log) AwaitDiskWork() {
+	l.turn.Take()
+	l.turn.End()
+}
