@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -38,6 +39,18 @@ type Page struct {
 	tb     testing.TB
 	ctx    context.Context
 	faults *faults
+	// isLeaving is true from the moment at which a link or a form asks for another document until that has loaded.
+	isLeaving atomic.Bool
+}
+
+func (p *Page) onEvent(event any) {
+	switch e := event.(type) {
+	case *page.EventFrameRequestedNavigation:
+		p.isLeaving.Store(e.Disposition == page.ClientNavigationDispositionCurrentTab)
+	case *page.EventFrameStoppedLoading:
+		p.isLeaving.Store(false)
+	}
+	p.faults.onEvent(event)
 }
 
 // Open loads a URL in a new tab of 1280 by 900 pixels. When the test ends, the tab is checked for faults and
@@ -45,7 +58,7 @@ type Page struct {
 func Open(tb testing.TB, address string) *Page {
 	tb.Helper()
 	p := &Page{tb: tb, faults: &faults{}}
-	ctx, closeTab := chromedp.NewContext(chromiumContext(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.faults.onEvent))
+	ctx, closeTab := chromedp.NewContext(chromiumContext(tb), chromedp.WithNewBrowserContext(), chromedp.WithListener(p.onEvent))
 	p.ctx = ctx
 	p.faults.dismiss = func() {
 		go func() {
@@ -235,7 +248,11 @@ func (p *Page) ClickText(selector, text string) {
 	})()`, quote(selector), quote(text))
 	var at []float64
 	p.until(fmt.Sprintf("%s %q to click on", selector, text), func() bool {
-		var err error
+		// The document that is being left may have such an element too. The round trip delivers the pending events.
+		_, err := run(p, chromedp.Evaluate[bool]("true"))
+		if err != nil || p.isLeaving.Load() {
+			return false
+		}
 		at, err = run(p, chromedp.Evaluate[[]float64](find))
 		return err == nil && len(at) == 2
 	})
