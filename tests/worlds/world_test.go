@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
 	"strconv"
 	"strings"
 	"sync"
@@ -257,12 +258,16 @@ func (w *world) tried(verdict string) {
 	w.outcome.Tried[verdict]++
 }
 
-// fail records a violation and exits the process, so that the trace ends where the violation showed.
+// fail records a violation and exits the process, so that the trace ends where the violation showed. The stacks
+// that it prints end up in process.log, and show what a broker was waiting for.
 func (w *world) fail(format string, args ...any) {
 	w.mu.Lock()
 	w.outcome.Finding, w.outcome.Lasted = fmt.Sprintf(format, args...), time.Since(w.began)
 	w.note("FINDING %s", w.outcome.Finding)
 	if err := w.storeOutcome(); err != nil {
+		fmt.Println(err)
+	}
+	if err := pprof.Lookup("goroutine").WriteTo(os.Stdout, 1); err != nil {
 		fmt.Println(err)
 	}
 	os.Exit(1)
