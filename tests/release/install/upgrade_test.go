@@ -27,7 +27,7 @@ type olderRelease struct {
 // cluster is upgraded, rolled back, upgraded again and finalised. After each step, all earlier schemas and backups
 // must be readable.
 func TestPackageUpgradesCluster(t *testing.T) {
-	for _, old := range []olderRelease{{"0.2.0", rig.BeforeDemotion, false}, {"0.3.0", rig.LastRelease, true}} {
+	for _, old := range []olderRelease{{"0.2.0", rig.BeforeDemotion, false}, {"0.3.0", rig.SchemasRelease, true}} {
 		t.Run(old.commit[:8], func(t *testing.T) { upgradeCluster(t, old) })
 	}
 }
