@@ -78,7 +78,7 @@ func (s *Service) evictionBlocker(p *partition.Partition) string {
 	return s.gate.pacer.Blocker()
 }
 
-// IsPacing reports whether a copy of a tiered topic is under way that waits for eviction before the disk is full.
+// IsPacing reports whether the mirror is copying a tiered topic at the pace of eviction, so that the copy cannot fill the disk.
 func (s *Service) IsPacing() bool {
 	g := &s.gate
 	g.mu.Lock()

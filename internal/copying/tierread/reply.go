@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// replyPart implements partition.EvictedPart. It has no pointer to the records, so displacing them frees their memory
-// even while the client does not read its socket.
+// replyPart implements partition.EvictedPart. It names cached records by their position, not by a pointer,
+// so that the cache can free them while a client does not read its socket.
 type replyPart struct {
 	id kafka.TopicIDPartition
 	location
