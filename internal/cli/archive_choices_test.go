@@ -60,7 +60,7 @@ func TestArchive_AShorterHistorySaysWhatItDeletes(t *testing.T) {
 	a.run("topic delete orders --now -y").want(t, 0)
 	a.point()
 	const set, loss = "cluster config set ", "with the only copy of the purged topic(s) orders"
-	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "goes from 3 day(s) to 14ms", loss)
+	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "goes from 3d to 14ms", loss)
 	putBack := hide(t, a.store)
 	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "permanently deletes the restore points that are older than about 14ms")
 	putBack()
@@ -78,6 +78,6 @@ func TestArchive_AShorterHistorySaysWhatItDeletes(t *testing.T) {
 	a.awaitSays("archive status", "kept for 365d")
 	a.run(set+"archive.interval.ms=60000").want(t, 0, "need 525600 restore points", "Raise archive.interval.ms to 788400")
 	a.awaitSays("cluster health", "need 525600 restore points")
-	a.run(set+"--delete archive.history.ms").want(t, 0, "goes from 365 day(s) to 3 day(s)")
+	a.run(set+"--delete archive.history.ms").want(t, 0, "goes from 365d to 3d")
 	a.run(set+"archive.history.ms=14").want(t, 0, "warning: On ", loss)
 }

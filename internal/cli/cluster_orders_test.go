@@ -162,7 +162,7 @@ func TestOrders(t *testing.T) {
 		order       int8
 	}{
 		"the plan": {line: "drain 4 --dry-run", says: []string{"up, draining  10 -> 0", "0 B -> 10.0 GiB  7%", "orders/7",
-			"and 2 more", "10 planned: 10.0 GiB to copy, about 5 min", "nothing was changed"}},
+			"and 2 more", "10 planned: 10.0 GiB to copy, about 5m", "nothing was changed"}},
 		"all of the plan":       {line: "balance --dry-run -O wide", says: []string{"orders/9"}},
 		"the plan as data":      {line: "decommission 4 --dry-run -O yaml", says: []string{"planned_count: 10"}},
 		"a script must say yes": {line: "drain 4", code: 2, says: []string{"use --yes"}},
@@ -171,7 +171,7 @@ func TestOrders(t *testing.T) {
 		"a person says yes":     {line: "drain 4", typed: "yes\n", after: drains, order: wire.IntentDrain, says: []string{"drained"}},
 		"past an election": {line: "drain 4 -y", after: drains, order: wire.IntentDrain,
 			change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
-			says:   []string{"10 reassignment(s) and 10.0 GiB left, about 5 min", "the cluster does not answer", "broker 4: drained"}},
+			says:   []string{"10 reassignment(s) and 10.0 GiB left, about 5m", "the cluster does not answer", "broker 4: drained"}},
 		"the time is up": {line: "drain 4 -y --wait 0s", after: []reassignment.Status{stuck}, order: wire.IntentDrain, code: 1,
 			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
 		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},

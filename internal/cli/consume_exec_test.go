@@ -197,7 +197,7 @@ func longCommandIsToldOf(q queue) {
 	go func() {
 		done <- c.run(q.t, q.args(q.worker("-n", "1", "--exec", "until [ -e "+gate+" ]; do sleep 0.05; done")...)...)
 	}()
-	c.err.wait(q.t, "warning: job slow/0 at offset 0 has been running for 2m0s")
+	c.err.wait(q.t, "warning: job slow/0 at offset 0 has been running for 2m")
 	if err := os.WriteFile(gate, nil, 0o600); err != nil {
 		q.t.Error(err)
 	}

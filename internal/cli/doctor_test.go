@@ -166,7 +166,7 @@ func TestDoctor_EstimatesAReplacement(t *testing.T) {
 	p.run("cluster config set move.bytes.per.second=1024").want(t, 0)
 	const fix = "cluster config set move.bytes.per.second=2MiB"
 	p.Await("the doctor suggests a higher rate", func() bool { return strings.Contains(p.run("doctor").out, fix) })
-	p.run("doctor").want(t, 10, "KiB to a broker that you add takes about 12 min") // The status is that of brokers on one machine.
+	p.run("doctor").want(t, 10, "KiB to a broker that you add takes about 12m") // The status is that of brokers on one machine.
 	p.run(fix).want(t, 0)
 	p.Await("the estimate is short, and needs no advice", func() bool {
 		out := p.run("doctor").out

@@ -301,7 +301,7 @@ func TestTopicAlter_SaysWhatRetentionWillDelete(t *testing.T) {
 	hf(t, "", "topic", "create", "keyed", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
 	for _, c := range []struct{ topic, set, says string }{
 		{"plain", "retention.ms=3", "warning: plain: retention.ms=3: records older than 3ms are permanently deleted"},
-		{"plain", "retention.ms=86400000", "records older than 24h0m0s are"},
+		{"plain", "retention.ms=86400000", "records older than 1d are"},
 		{"plain", "retention.bytes=2048", "warning: plain: retention.bytes=2048: the oldest records of a partition above 2.0 KiB are permanently deleted"},
 		{"endless", "retention.bytes=2048", "above 2.0 KiB"}, // it had no limit
 		{"keyed", "retention.bytes=2048", "retention.bytes has no effect while cleanup.policy is compact"},

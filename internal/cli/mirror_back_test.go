@@ -163,7 +163,7 @@ func TestMirror_MoveBackNamesWhatWillDiffer(t *testing.T) {
 	s.old.run("group seek billing --topic orders --to end --yes").want(t, 0)
 	s.old.operate("acl create gone --allow read --topic orders").want(t, 0)
 	s.new.mirror("create old --topics .* -y").want(t, 0)
-	s.new.mirror("promote old --idle 0s -y").want(t, 0, "Failback ends when retention.ms (7 days) removes")
+	s.new.mirror("promote old --idle 0s -y").want(t, 0, "Failback ends when retention.ms (7d) removes")
 	s.new.run("topic delete retired -y").want(t, 0)
 	s.new.run("topic trim orders -o 2 -y").want(t, 0)
 	s.new.run("topic create refunds -p 1").want(t, 0)

@@ -40,7 +40,7 @@ func readGuide(p cliCluster, name string) *guide {
 }
 
 // byChance matches output that varies between runs: sizes, times, cluster IDs and column padding.
-var byChance = regexp.MustCompile(`[\d.]+ (B|[KMGTP]iB)\b|\b(\d+m)?\d+s\b|\d{4}-\S+Z|cluster [\w-]{22}| +`)
+var byChance = regexp.MustCompile(`[\d.]+ (B|[KMGTP]iB)\b|\b(\d+m)?\d+[ms]\b|\d{4}-\S+Z|cluster [\w-]{22}| +`)
 
 // run runs the guide's next commands and compares their output with the page. Status commands are retried until
 // they match.

@@ -38,7 +38,7 @@ func TestNamedGroups_PlansSayWhatWaits(t *testing.T) {
 	const all = "at most 4 record(s) of orders that exist now (4 unread by group audit, 3 unread by group billing)"
 	at("topic alter orders --delete retention.groups --dry-run").want(t, 0, all)
 	at("topic alter orders -s retention.groups.max.ms=0 --dry-run").want(t, 0, all)
-	at("topic alter orders -s retention.groups.max.ms=3600000 --dry-run").want(t, 0, "older than 1h0m0s no longer").without(t, "exist now")
+	at("topic alter orders -s retention.groups.max.ms=3600000 --dry-run").want(t, 0, "older than 1h no longer").without(t, "exist now")
 	at("topic alter orders --subtract retention.groups=audit -s retention.groups.max.ms=3600000 --dry-run").
 		want(t, 0, "at most 1 record(s)")
 	asked := newCall("no\n")

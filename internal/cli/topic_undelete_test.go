@@ -33,7 +33,7 @@ func TestTopicUndelete_BringsEverythingBack(t *testing.T) {
 	t.Parallel()
 	at, addr, _ := keepingBroker(t)
 	at("group seek billing --to 1 --topic orders --execute").want(t, 0)
-	at("topic delete orders").want(t, 2, "on "+addr+" can be undone for 24h,")
+	at("topic delete orders").want(t, 2, "on "+addr+" can be undone for 1d,")
 	at("topic delete orders --yes").want(t, 0, "orders: deleted (kept until 2", "topic undelete orders -b "+addr)
 	at("topic list --deleted -O wide").want(t, 0, "KEPT-UNTIL", "orders", "ANONYMOUS")
 	at("topic list --deleted -O yaml ord*").want(t, 0, "topic: orders")

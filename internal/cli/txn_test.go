@@ -81,7 +81,7 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	stalled := b.open("stalled", "t", "never")
 	b.run("later\n", "produce t").want(t, 0)
 
-	b.run("", "txn list").want(t, 0, "stalled", "Ongoing", "10m0s", "t-0")
+	b.run("", "txn list").want(t, 0, "stalled", "Ongoing", "10m", "t-0")
 	b.run("", "txn describe stalled").want(t, 0, "transaction version 2", "holdfast txn abort stalled")
 	b.run("", "group describe g").want(t, 0, "Lag:             3 record(s)", "Stable lag:      1 record(s)",
 		"Held back by:    transaction stalled (Ongoing) for ", "STABLE-LAG")

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+
+	"holdfast/internal/platform/units"
 )
 
 // The names of the topic settings for tiered storage, which are Kafka's.
@@ -126,7 +128,7 @@ func (b *Broker) MarkImplied(list []Described) {
 // settings are `ofSource`. It returns nil if the source topic evicts nothing.
 func TieringLike(ofSource map[string]string) (settings []string) {
 	if ms, err := strconv.ParseInt(ofSource[LocalRetentionMsKey], 10, 64); err == nil && ms >= 0 {
-		settings = append(settings, LocalRetentionMsKey+"="+DurationValue(ms))
+		settings = append(settings, LocalRetentionMsKey+"="+units.ExactMillis(ms))
 	}
 	if bytes, err := strconv.ParseInt(ofSource[LocalRetentionBytesKey], 10, 64); err == nil && bytes >= 0 {
 		settings = append(settings, fmt.Sprintf("%s=%d", LocalRetentionBytesKey, bytes))

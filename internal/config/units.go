@@ -21,19 +21,6 @@ type measure struct {
 // startsAsNumber matches the values that PlainValue tries to convert.
 var startsAsNumber = regexp.MustCompile(`^[-+]?\.?[0-9]`)
 
-// DurationValue formats milliseconds for a suggested command, in the largest unit that keeps the value exact.
-func DurationValue(ms int64) string {
-	for _, unit := range []struct {
-		name string
-		ms   int64
-	}{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}} {
-		if ms > 0 && ms%unit.ms == 0 {
-			return strconv.FormatInt(ms/unit.ms, 10) + unit.name
-		}
-	}
-	return strconv.FormatInt(ms, 10)
-}
-
 // measureOf returns what a setting counts. It goes by Kafka's naming conventions, so that it also covers settings
 // that only another broker knows.
 func measureOf(name string) (measure, bool) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/datadir"
@@ -20,10 +21,10 @@ func (n *Node) lateScrub() []admin.Check {
 }
 
 func whyScrubIsLate(a broker.ScrubAge) string {
-	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed",
-		a.Age.Hours(), a.MaxAge.Hours())
+	age := fmt.Sprintf("some closed segments may not have been checked for %s, and the limit is %s",
+		units.Duration(a.Age), units.Duration(a.MaxAge))
 	if a.Progress.Proven == 0 {
-		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %.1f hours ago", a.Age.Hours())
+		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %s ago", units.Duration(a.Age))
 	}
 	switch {
 	case a.Off:

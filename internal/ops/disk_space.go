@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 )
 
 // NotKnown is the value of a size that could not be determined.
@@ -32,9 +32,9 @@ func (r DiskSpace) String() string {
 	case r.Needed == NotKnown:
 		return "the size is not known: " + r.Unknown
 	case r.Free == NotKnown:
-		return fmt.Sprintf("%s are needed, and the free space is not known: %s", display.BytesText(r.Needed), r.Unknown)
+		return fmt.Sprintf("%s are needed, and the free space is not known: %s", units.Size(r.Needed), r.Unknown)
 	}
-	return fmt.Sprintf("%s are needed, and %s are free", display.BytesText(r.Needed), display.BytesText(r.Free))
+	return fmt.Sprintf("%s are needed, and %s are free", units.Size(r.Needed), units.Size(r.Free))
 }
 
 // DiskSpaceFor queries the brokers' free disk space for a comparison with `needed` bytes. The space that brokers

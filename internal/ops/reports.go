@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -87,19 +86,4 @@ func requestReport(ctx context.Context, broker kmsg.Requestor, q *kmsg.DescribeC
 		return errors.New(display.Detailed(err, why))
 	}
 	return json.Unmarshal(body, into)
-}
-
-// TimeText formats an estimated number of seconds as rounded text, such as "about 5 min".
-func TimeText(seconds int64) string {
-	const minute, hour = int64(time.Minute / time.Second), int64(time.Hour / time.Second)
-	switch minutes := (seconds + minute/2) / minute; {
-	case seconds < 10:
-		return "a few seconds"
-	case seconds < 2*minute:
-		return fmt.Sprintf("about %d s", seconds)
-	case seconds < 2*hour:
-		return fmt.Sprintf("about %d min", minutes)
-	default:
-		return fmt.Sprintf("about %d h %d min", minutes/60, minutes%60)
-	}
 }

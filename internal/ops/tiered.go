@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -31,7 +31,7 @@ func StoredText(t archivecall.TieredTopic) string {
 	if t.Attached > 0 {
 		return "?"
 	}
-	return display.BytesText(t.StoredBytes)
+	return units.Size(t.StoredBytes)
 }
 
 // DownloadText says how much the brokers download to serve so many evicted offsets of a topic. It returns "" for none.
@@ -40,7 +40,7 @@ func DownloadText(ctx context.Context, a *Conn, topic [16]byte, offsets int64) s
 		return ""
 	}
 	if bytes := TieredTopics(ctx, a)[kafka.UUID(topic).String()].BytesOf(offsets); bytes > 0 {
-		return fmt.Sprintf("about %s (%d evicted records) from the store", display.BytesText(bytes), offsets)
+		return fmt.Sprintf("about %s (%d evicted records) from the store", units.Size(bytes), offsets)
 	}
 	return fmt.Sprintf("about %d evicted records from the store", offsets)
 }

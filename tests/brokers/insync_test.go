@@ -84,7 +84,7 @@ func TestReady_WaitsForTheReplicas(t *testing.T) {
 				if warned := strings.Contains(body, "[!] replicas: 1 of 1"); warned != (c.wait == "3000") {
 					t.Errorf("ready: %s", body)
 				}
-				if c.wait == "3000" && !strings.Contains(body, "MiB left to copy") {
+				if c.wait == "3000" && !strings.Contains(body, "B left to copy") {
 					t.Errorf("the warning does not say how much is left: %s", body)
 				}
 				f.throttle(kadm.NewClient(client), "leader", "orders", 100<<20)

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -116,7 +117,8 @@ var errLimitReached = errors.New("so many records are printed")
 
 func (o *cat) printTopic(ctx context.Context, c *archivestore.ChosenPoint, t *archive.Topic, span position.OffsetRange, out printer) error {
 	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
-		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
+		return failure.Usagef("-p %d: topic %s has %s in point %s",
+			o.partitions[i], t.Name, units.Plural(len(t.Partitions), "partition"), c.ID)
 	}
 	o.Say("reading point %s", o.pointText(c.Head))
 	for _, x := range c.Skipped {
@@ -124,7 +126,7 @@ func (o *cat) printTopic(ctx context.Context, c *archivestore.ChosenPoint, t *ar
 	}
 	for _, other := range c.Body.Topics {
 		if other.Name == t.Name && other.ID != t.ID && !other.Excluded {
-			o.Say("warning: the point has another topic of that name, with %s: --id=%s", count(other.Offsets(), "offset"),
+			o.Say("warning: the point has another topic of that name, with %s: --id=%s", units.Plural(other.Offsets(), "offset"),
 				kafka.TopicID(other.ID))
 		}
 	}

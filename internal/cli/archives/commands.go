@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -80,7 +81,7 @@ func (r *run) confirmPlan(plan any, write func(p *page, wide bool), question str
 }
 
 func (r *run) ago(at kafka.Timestamp) string {
-	return durationText(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))))
+	return units.Duration(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))).Truncate(time.Second))
 }
 
 // pointText describes a restore point, for example "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
@@ -89,35 +90,6 @@ func (r *run) pointText(h archive.Head) string {
 }
 
 func timeText(at kafka.Timestamp) string { return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339) }
-
-// durationText formats a duration with at most its two largest units, such as 3d4h or 15m.
-func durationText(d time.Duration) string {
-	const day = 24 * time.Hour
-	d = max(d, 0)
-	two := func(large time.Duration, name string, small time.Duration, smallName string) string {
-		if d%large < small {
-			return fmt.Sprintf("%d%s", d/large, name)
-		}
-		return fmt.Sprintf("%d%s%d%s", d/large, name, d%large/small, smallName)
-	}
-	switch {
-	case d >= day:
-		return two(day, "d", time.Hour, "h")
-	case d >= time.Hour:
-		return two(time.Hour, "h", time.Minute, "m")
-	case d >= time.Minute:
-		return two(time.Minute, "m", time.Second, "s")
-	}
-	return fmt.Sprintf("%ds", d/time.Second)
-}
-
-// count formats a number with a singular or plural noun, such as "1 topic" or "2 topics".
-func count[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
 
 // writeNotes writes one labelled line for each note. Unless `all` is set, it stops after display.SomeShown notes
 // and says how many are left.
@@ -136,7 +108,7 @@ func writeNotes(p *page, label string, notes []archivecall.PartitionError, all b
 func writeStaleOffsets(p *page, h archive.Head) {
 	if h.Silent > 0 {
 		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
-			count(h.Silent, "partition"))
+			units.Plural(h.Silent, "partition"))
 	}
 }
 

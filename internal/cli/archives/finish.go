@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const finishLong = `End a restore that cannot complete, and open its topics for writes. "loss list" keeps a note of
@@ -69,19 +70,19 @@ func (f finishResult) write(p *page, _ bool) {
 	if f.Total.GoesOn {
 		writeNotes(p, "to do", f.Lacking, true)
 		p.Line("Of the %s in %s, the restore gives up only those of damaged objects, and copies the others.",
-			count(f.Total.Offsets, "offset"), count(f.Total.Partitions, "partition"))
+			units.Plural(f.Total.Offsets, "offset"), units.Plural(f.Total.Partitions, "partition"))
 		return
 	}
 	writeNotes(p, "missing", f.Lacking, true)
 	if more := f.Total.Partitions - len(f.Lacking); more > 0 {
-		p.Line("missing: records of %s more", count(more, "partition"))
+		p.Line("missing: records of %s more", units.Plural(more, "partition"))
 	}
 	switch {
 	case f.Total.ReadError != "":
 		p.Line("The point cannot be read, so its ends are not known, and no group gets its offsets: %s", f.Total.ReadError)
 	case f.Total.Partitions > 0:
-		p.Line("In all, %s in %s. Every other partition is copied.", count(f.Total.Offsets, "offset"),
-			count(f.Total.Partitions, "partition"))
+		p.Line("In all, %s in %s. Every other partition is copied.", units.Plural(f.Total.Offsets, "offset"),
+			units.Plural(f.Total.Partitions, "partition"))
 	case len(f.Lacking) == 0:
 		p.Line("Every partition is copied.")
 	}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -73,7 +74,7 @@ func (r *run) initArchive(ctx context.Context, c restore.Cluster, beside bool) e
 			p.Line("This cluster has archive %s, but makes no backups. `holdfast archive status` says why.", a.Archive)
 		default:
 			p.Line("Backups go to archive %s in %s: a restore point every %s, kept for %s.",
-				a.Archive, s.URL, durationText(s.Interval), durationText(s.History))
+				a.Archive, s.URL, units.Duration(s.Interval), units.Duration(s.History))
 			p.Line("`holdfast archive point` makes one now, and `holdfast archive status` shows the newest.")
 		}
 	})
@@ -147,7 +148,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 	if !wide {
 		shown = shown[max(0, len(shown)-display.SomeShown):]
 	}
-	p.Line("Archive %s has %s, which this cluster adopts.", plan.Archive, count(len(plan.Points)+plan.Earlier, "restore point"))
+	p.Line("Archive %s has %s, which this cluster adopts.", plan.Archive, units.Plural(len(plan.Points)+plan.Earlier, "restore point"))
 	if len(shown) < len(plan.Points) {
 		p.Line("These are the newest; -O wide lists all.")
 	}
@@ -161,7 +162,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Reply, wide bool) {
 		writeNotes(p, "only in the backup", plan.Lacking, wide)
 	}
 	if plan.Carried > 0 {
-		p.Line("The records of %s stay in their objects, which this cluster takes over.", count(plan.Carried, "tiered partition"))
+		p.Line("The records of %s stay in their objects, which this cluster takes over.", units.Plural(plan.Carried, "tiered partition"))
 		p.Line("Every other partition is uploaded anew, so the store needs room for a second copy until these points expire.")
 	} else {
 		p.Line("Every partition is uploaded anew, so the store needs room for a second copy until these points expire.")

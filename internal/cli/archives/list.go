@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -55,7 +56,7 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 	}{a.Archive, a.Conflict, append([]archivecall.PointInfo{}, a.Points...),
 		append([]archive.Marker{}, a.Archives...), a.Earlier, others}, func(p *page, wide bool) {
 		if a.Archive != "" {
-			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points)+a.Earlier, "restore point"))
+			p.Line("Archive %s has %s.", a.Archive, units.Plural(len(a.Points)+a.Earlier, "restore point"))
 		}
 		if a.Earlier > 0 {
 			p.Line("These are the newest; --all lists the %d earlier ones, too.", a.Earlier)
@@ -77,7 +78,7 @@ func (r *run) writePoints(p *page, points []archivecall.PointInfo, withCluster b
 	for _, x := range points {
 		// Round up to a full second, so that the printed time selects this point when passed to --time.
 		finished := timeText(x.Finished + 999)
-		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
+		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), units.Size(x.Bytes),
 			archivestatus.StateText(x.Head, x.Health), archivestatus.ReadText(x.Health, r.ago), x.Cluster}
 		if x.Error != nil {
 			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?", "?"}
@@ -109,7 +110,7 @@ func (r *run) writeArchives(p *page, a archivecall.Reply, others []restore.Other
 			if x.MoreTopics > 0 {
 				names += fmt.Sprintf(" and %d more", x.MoreTopics)
 			}
-			row[3], row[4], row[5] = r.ago(x.Newest.Began)+" ago", display.BytesText(x.Newest.Bytes), display.Dash(names)
+			row[3], row[4], row[5] = r.ago(x.Newest.Began)+" ago", units.Size(x.Newest.Bytes), display.Dash(names)
 		}
 		rows = append(rows, row)
 	}
@@ -138,7 +139,7 @@ func (r *readOnlyRun) listTopics(ctx context.Context, from restore.Source) error
 		return err
 	}
 	return r.Show(c, func(p *page, wide bool) {
-		p.Line("Point %s in archive %s, with the offsets of %s.", r.pointText(c.Point), c.Archive, count(c.Point.Groups, "group"))
+		p.Line("Point %s in archive %s, with the offsets of %s.", r.pointText(c.Point), c.Archive, units.Plural(c.Point.Groups, "group"))
 		writeUnreadable(p, c.Unreadable)
 		writeTopics(p, c, wide)
 		if wide {
@@ -213,7 +214,7 @@ func topicRow(t archive.Topic, proof *archivecall.PointHealth) []any {
 	if t.Deleted {
 		state += ", deleted"
 	}
-	return []any{t.Name, fmt.Sprint(len(t.Partitions)), fmt.Sprint(offsets), display.BytesText(bytes), state}
+	return []any{t.Name, fmt.Sprint(len(t.Partitions)), fmt.Sprint(offsets), units.Size(bytes), state}
 }
 
 func writePartitions(p *page, topics []archive.Topic) {
@@ -221,7 +222,7 @@ func writePartitions(p *page, topics []archive.Topic) {
 	for _, t := range topics {
 		for i, x := range t.Partitions {
 			if !t.Excluded {
-				rows = append(rows, []any{t.Name, fmt.Sprint(i), fmt.Sprint(x.From), fmt.Sprint(x.To), display.BytesText(x.Bytes)})
+				rows = append(rows, []any{t.Name, fmt.Sprint(i), fmt.Sprint(x.From), fmt.Sprint(x.To), units.Size(x.Bytes)})
 			}
 		}
 	}

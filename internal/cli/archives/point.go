@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -62,7 +63,7 @@ func (o *pointRun) make(ctx context.Context, c restore.Cluster) error {
 	if o.made.Incomplete > 0 {
 		contents, err := restore.Show(ctx, c, archivecall.Choice{Point: o.made.Point}, nil)
 		if err != nil {
-			return fmt.Errorf("point %s has %s; ask which: %w", o.made.Point, count(o.made.Incomplete, "incomplete partition"), err)
+			return fmt.Errorf("point %s has %s; ask which: %w", o.made.Point, units.Plural(o.made.Incomplete, "incomplete partition"), err)
 		}
 		result.Incomplete = contents.Incomplete()
 	}
@@ -104,14 +105,14 @@ func pointProgress(s archivecall.Status) connect.Progress {
 		progress.Waits = fmt.Sprintf("%s. %s", w.PointError, archivestatus.Fix(w.PointError.Cause))
 	}
 	if len(w.WaitsFor) > 0 {
-		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),
-			count(w.Waiting, "partition"), restore.PartitionErrorText(w.WaitsFor[0]))
+		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", units.Size(backlog),
+			units.Plural(w.Waiting, "partition"), restore.PartitionErrorText(w.WaitsFor[0]))
 	}
 	return progress
 }
 
 func writeNewPoint(p *page, h archive.Head, incomplete []archivecall.PartitionError, wide bool) {
-	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
+	what := fmt.Sprintf("%s, %s, %s", units.Plural(h.Topics, "topic"), units.Plural(h.Groups, "group"), units.Size(h.Bytes))
 	if h.IsComplete() {
 		p.Line("Point %s is complete: %s.", h.Point, what)
 		return

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const restoreLong = `Topics come back with their offsets, settings and the offsets of their groups. --all brings back
@@ -169,9 +170,9 @@ func (o *restoreRun) restore(ctx context.Context, c restore.Cluster) (err error)
 		return display.CmpOr(o.Show(plan, write), refusal(plan))
 	}
 	o.yes = o.yes || plan.Resumed // A resumed restore was already confirmed when it began.
-	question := fmt.Sprintf("This restores %s to %s.", count(len(plan.Topics), "topic"), o.Target)
+	question := fmt.Sprintf("This restores %s to %s.", units.Plural(len(plan.Topics), "topic"), o.Target)
 	if len(plan.Topics) == 0 && plan.Schemas != nil {
-		question = fmt.Sprintf("This restores %s to %s.", count(plan.Schemas.Added, "schema"), o.Target)
+		question = fmt.Sprintf("This restores %s to %s.", units.Plural(plan.Schemas.Added, "schema"), o.Target)
 	}
 	if agreed, err := o.confirmPlan(plan, write, question); !agreed {
 		if err != nil {
@@ -193,7 +194,7 @@ func (o *restoreRun) missingStatus(plan restore.Plan) error {
 		o.Say("warning: topic %s is left out: %s", t.Name, t.Why)
 	}
 	if more := len(missing) - display.SomeShown; more > 0 {
-		o.Say("warning: the plan names %s of that kind", count(more, "more topic"))
+		o.Say("warning: the plan names %s of that kind", units.Plural(more, "more topic"))
 	}
 	if len(missing) == 0 {
 		return nil
@@ -264,7 +265,7 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 	var incomplete []archivecall.PartitionError
 	for _, t := range plan.Topics {
 		rows = append(rows, []any{t.Name, t.As, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replicas), fmt.Sprint(t.Offsets),
-			display.BytesText(t.Bytes)})
+			units.Size(t.Bytes)})
 		incomplete = append(incomplete, t.Incomplete...)
 	}
 	p.Grid([]any{"TOPIC", "AS", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE"}, rows)
@@ -272,15 +273,18 @@ func (o *restoreRun) writePlan(p *page, plan restore.Plan, wide bool) {
 		writeSettings(p, plan.Topics)
 	}
 	if o.request.Options.All {
-		p.Line("Also: the offsets of %s, %s, %s, %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.Users, "user"),
-			count(plan.ACLs, "ACL"), count(plan.Quotas, "quota"), count(plan.GroupSettings, "group"))
+		p.Line("Also: the offsets of %s, %s, %s, %s, and the settings of %s.",
+			units.Plural(plan.Groups, "group"), units.Plural(plan.Users, "user"),
+			units.Plural(plan.ACLs, "ACL"), units.Plural(plan.Quotas, "quota"), units.Plural(plan.GroupSettings, "group"))
 	} else if plan.GroupSettings > 0 {
-		p.Line("Also: the offsets of %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.GroupSettings, "group"))
+		p.Line("Also: the offsets of %s, and the settings of %s.",
+			units.Plural(plan.Groups, "group"), units.Plural(plan.GroupSettings, "group"))
 	} else if plan.Groups > 0 {
-		p.Line("Also: the offsets of %s.", count(plan.Groups, "group"))
+		p.Line("Also: the offsets of %s.", units.Plural(plan.Groups, "group"))
 	}
 	if s := plan.Schemas; s != nil {
-		p.Line("Schemas: the point has %d; the registry here gets %d of them, and %s.", s.InPoint, s.Added, count(s.Subjects, "subject"))
+		p.Line("Schemas: the point has %d; the registry here gets %d of them, and %s.",
+			s.InPoint, s.Added, units.Plural(s.Subjects, "subject"))
 		p.Line("A schema that was erased here comes back if the point has it.")
 	}
 	for _, t := range plan.Topics {

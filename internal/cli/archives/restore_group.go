@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // groupResult is the JSON or YAML output of `archive restore --group`.
@@ -78,7 +79,7 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 	if err != nil {
 		return err
 	}
-	question := fmt.Sprintf("This sets %s of group %s on %s.", count(len(reset.Steps), "offset"), display.Clean(o.group), o.Target)
+	question := fmt.Sprintf("This sets %s of group %s on %s.", units.Plural(len(reset.Steps), "offset"), display.Clean(o.group), o.Target)
 	if agreed, err := o.confirmPlan(result, o.groupWriter(result), question); err != nil {
 		return err
 	} else if !agreed {
@@ -100,7 +101,7 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 	}
 	err = o.Show(result, func(p *page, _ bool) {
 		if failed == nil {
-			p.Line("Group %s has its offsets of point %s in %s.", o.group, found.Point.Point, count(len(reset.Steps), "partition"))
+			p.Line("Group %s has its offsets of point %s in %s.", o.group, found.Point.Point, units.Plural(len(reset.Steps), "partition"))
 		}
 	})
 	if err = display.CmpOr(failed, err); err != nil {
@@ -137,7 +138,7 @@ func (r *groupResult) warnOfKeptOffsets(current, restored plan.Offsets) {
 			seek := shell.Holdfast("group seek", r.Group).With("--topic", topic, "--partitions", strings.Join(kept, ","), "--to", "start")
 			r.Warnings = append(r.Warnings, fmt.Sprintf("the point has no offset of the group in %s of %s, so the group keeps its "+
 				"current offsets there. If a mistaken reset has set them, the group skips records; to read those, use `%s`",
-				count(len(kept), "partition"), topic, seek))
+				units.Plural(len(kept), "partition"), topic, seek))
 		}
 	}
 }

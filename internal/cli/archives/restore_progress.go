@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // pollPausePerPartition is the pause between status polls, for each partition being restored. Every poll makes the
@@ -67,10 +68,10 @@ func (f *restoreWait) poll(ctx context.Context, c restore.Cluster) (connect.Prog
 	}
 	progress.Figures, progress.Pause = copiedText(f.seen), time.Duration(f.seen.Partitions)*pollPausePerPartition
 	if left := f.plan.SecondsLeft(f.seen); left > 0 {
-		progress.Figures += ", " + ops.TimeText(left) + " left"
+		progress.Figures += ", " + units.Estimate(left) + " left"
 	}
 	if f.seen.SkippedOffsets > 0 {
-		progress.Figures += ", " + count(f.seen.SkippedOffsets, "offset") + " given up"
+		progress.Figures += ", " + units.Plural(f.seen.SkippedOffsets, "offset") + " given up"
 	}
 	for _, t := range restore.Errors(f.seen) {
 		if f.seen.SkipsDamage && t.Cause.IsDamage() { // The operator has already decided about damage.
@@ -117,9 +118,10 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 	if f.stage != restore.Restored {
 		return
 	}
-	p.Line("Restore %d is done: %s restored and open for writes, with the offsets of %s.", f.seen.Number, count(f.seen.Topics, "topic"),
-		count(f.seen.Groups, "group"))
-	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", durationText(f.plan.Hold(f.seen)))
+	p.Line("Restore %d is done: %s restored and open for writes, with the offsets of %s.",
+		f.seen.Number, units.Plural(f.seen.Topics, "topic"),
+		units.Plural(f.seen.Groups, "group"))
+	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", units.Duration(f.plan.Hold(f.seen)))
 	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
 	p.Line("or delete.retention.ms if it is compacted.")
 	suggestCheck(p, f.plan)
@@ -141,7 +143,7 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 // writeAttached explains on what the attached topics depend, and how to end that dependence.
 func (f *restoreWait) writeAttached(p *page) {
 	p.Line("The records of %s were not read: they stay in archive %s. `holdfast archive verify` checks them.",
-		count(f.plan.Attached(), "tiered topic"), f.plan.Archive)
+		units.Plural(f.plan.Attached(), "tiered topic"), f.plan.Archive)
 	p.Line("This cluster makes no backups and evicts nothing yet. If the old one is gone for good, go on with its archive: `%s`.",
 		shell.Holdfast("archive claim").With("--archive", f.plan.Archive))
 	p.Line("If it still runs, as in a drill, leave its archive alone. The attached records are readable until the point expires.")

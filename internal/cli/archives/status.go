@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 )
 
 const statusLong = `If the whole cluster is lost, the records written since the newest complete point are lost too.
@@ -82,10 +83,10 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 		p.Line("Archive %s in %s: this cluster only reads it (%s).", s.Archive, display.Dash(s.URL), s.Ownership)
 		return
 	}
-	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), durationText(s.Interval),
-		durationText(s.History))
+	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), units.Duration(s.Interval),
+		units.Duration(s.History))
 	if s.Points > 0 {
-		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
+		p.Line("%s; the oldest began %s, and the newest %s.", units.Plural(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}
 	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
 	writeScrubStatus(p, s.Reading, wide)
@@ -95,7 +96,7 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 	if w := s.Watch; w != nil {
 		writeNotes(p, "incomplete", w.Incomplete, wide)
 		if w.BuildingFor > 0 {
-			p.Line("The next point began %s, and waits for %s.", ageText(w.BuildingFor), count(w.Waiting, "partition"))
+			p.Line("The next point began %s, and waits for %s.", ageText(w.BuildingFor), units.Plural(w.Waiting, "partition"))
 			writeNotes(p, "waiting", w.WaitsFor, wide)
 		}
 	}
@@ -113,16 +114,16 @@ func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Verified, ageText(r.VerifiedAge), ageText(r.ReadAge))
 	}
 	if r.Unread > 0 {
-		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)
+		p.Line("To be read back: %s; %d%% of %s are read.", units.Plural(r.Unread, "point"), r.NextPercent, r.Next)
 		if r.NextPercent == 0 && r.Settle > 0 {
-			p.Line("With tiered topics, a point is read back only when it is %s old (archive.settle.ms).", durationText(r.Settle))
+			p.Line("With tiered topics, a point is read back only when it is %s old (archive.settle.ms).", units.Duration(r.Settle))
 		}
 	}
 	if r.ScrubAge != archivecall.Never {
-		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", durationText(r.ScrubInterval), ageText(r.ScrubAge))
+		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", units.Duration(r.ScrubInterval), ageText(r.ScrubAge))
 	}
 	if r.ScrubTook > 0 {
-		p.Line("The last scrub took %s.", durationText(max(r.ScrubTook.Round(time.Second), time.Second)))
+		p.Line("The last scrub took %s.", units.Duration(max(r.ScrubTook.Round(time.Second), time.Second)))
 	}
 	if r.ScrubPoint != "" {
 		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.ScrubPoint)
@@ -137,18 +138,18 @@ func ageText(age time.Duration) string {
 	if age == archivecall.Never {
 		return "none yet"
 	}
-	return durationText(age) + " ago"
+	return units.Duration(age.Truncate(time.Second)) + " ago"
 }
 
 func writeUploads(p *page, brokers []archivecall.BrokerStatus) {
 	var rows [][]any
 	for _, w := range brokers {
-		row := []any{fmt.Sprint(w.Broker), "ok", display.BytesText(w.Backlog), display.BytesText(w.Uploaded)}
+		row := []any{fmt.Sprint(w.Broker), "ok", units.Size(w.Backlog), units.Size(w.Uploaded)}
 		switch {
 		case w.Silent:
 			row = []any{row[0], "no answer", "?", "?"}
 		case w.StoreError != nil:
-			row[1] = fmt.Sprintf("%s for %s", w.StoreError.Cause, durationText(w.FailingFor))
+			row[1] = fmt.Sprintf("%s for %s", w.StoreError.Cause, units.Duration(w.FailingFor))
 		}
 		rows = append(rows, row)
 	}
@@ -158,7 +159,7 @@ func writeUploads(p *page, brokers []archivecall.BrokerStatus) {
 func (r *run) writeRestores(p *page, all []archivecall.RestoreStatus, wide bool) {
 	var rows [][]any
 	for _, x := range all {
-		topics, progress := count(x.Topics, "topic"), fmt.Sprintf("ended %s ago", r.ago(x.Ended))
+		topics, progress := units.Plural(x.Topics, "topic"), fmt.Sprintf("ended %s ago", r.ago(x.Ended))
 		if x.Running {
 			progress = copiedText(x)
 		}
@@ -176,8 +177,8 @@ func (r *run) writeRestores(p *page, all []archivecall.RestoreStatus, wide bool)
 }
 
 func copiedText(x archivecall.RestoreStatus) string {
-	text := fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
-		display.BytesText(x.Rate))
+	text := fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, units.Plural(x.Partitions, "partition"), units.Size(x.Bytes),
+		units.Size(x.Rate))
 	if x.Throttle > 0 {
 		text += ", throttled to " + command.RateText(x.Throttle)
 	}
@@ -207,11 +208,11 @@ func writeTier(p *page, s archivecall.Status, wide bool) {
 			atLeast = "at least "
 		}
 	}
-	p.Line("Tiered: %s with %s in this archive; %s%s on the leaders' disks wait for eviction.", count(s.Tier.TopicCount, "topic"),
-		display.BytesText(s.Tier.StoredBytes), atLeast, display.BytesText(waiting))
+	p.Line("Tiered: %s with %s in this archive; %s%s on the leaders' disks wait for eviction.", units.Plural(s.Tier.TopicCount, "topic"),
+		units.Size(s.Tier.StoredBytes), atLeast, units.Size(waiting))
 	if s.Reading != nil && s.Tier.ScrubTime > 0 {
 		p.Line("Each scrub downloads these topics in full, which takes at least %s. To scrub less often, raise %s.",
-			durationText(s.Tier.ScrubTime), config.ArchiveScrubKey)
+			units.Duration(s.Tier.ScrubTime), config.ArchiveScrubKey)
 	}
 	var rows [][]any
 	for _, t := range s.Tier.Topics {

@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -74,18 +74,18 @@ func (r *run) progress() func(restore.Verification) {
 		}
 		toldAt = now.Now()
 		rate := max(int64(float64(v.Bytes)/now.Since(began).Seconds()), 1)
-		text := fmt.Sprintf("%d of %s, %s of about %s at %s/s", v.Read, count(v.Partitions, "partition"), display.BytesText(v.Bytes),
-			display.BytesText(max(v.Size, v.Bytes)), display.BytesText(rate))
+		text := fmt.Sprintf("%d of %s, %s of about %s at %s/s", v.Read, units.Plural(v.Partitions, "partition"), units.Size(v.Bytes),
+			units.Size(max(v.Size, v.Bytes)), units.Size(rate))
 		if left := (v.Size - v.Bytes) / rate; left > 0 && v.Bytes > 0 {
-			text += ", " + ops.TimeText(left) + " left"
+			text += ", " + units.Estimate(left) + " left"
 		}
 		r.Say("reading: %s", text)
 	}
 }
 
 func (r *run) writeVerification(p *page, v restore.Verification) {
-	p.Line("Point %s: read %s in %s, %s.", r.pointText(v.Point), count(v.Records, "record"), count(v.Read, "partition"),
-		display.BytesText(v.Bytes))
+	p.Line("Point %s: read %s in %s, %s.", r.pointText(v.Point), units.Plural(v.Records, "record"), units.Plural(v.Read, "partition"),
+		units.Size(v.Bytes))
 	writeNotes(p, "incomplete", v.Incomplete, true)
 	writeStaleOffsets(p, v.Point)
 	writeNotes(p, "damaged", v.Damaged, true)
@@ -96,7 +96,7 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 	isSame := func(x, y archivecall.PartitionError) bool { return x.Compare(y) == 0 }
 	switch partitions := len(slices.CompactFunc(slices.Clone(v.Damaged), isSame)); {
 	case partitions > 0:
-		p.Line("%s cannot be restored from this point. %s", count(partitions, "partition"), archivestatus.Fix(v.Damaged[0].Cause))
+		p.Line("%s cannot be restored from this point. %s", units.Plural(partitions, "partition"), archivestatus.Fix(v.Damaged[0].Cause))
 	case len(v.Unreadable) > 0:
 		p.Line("This point can be restored. %s", archivestatus.Fix(v.Unreadable[0].Error.Cause))
 	default:

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/benchload"
 )
 
@@ -68,9 +69,9 @@ func (r result) text() string {
 		idempotent = "not idempotent"
 	}
 	row("rate", "%s records/s, %s MB/s", benchload.Number(r.Rate), benchload.Number(r.Megabytes))
-	row("records", "%d of %s in %g s; %d failed", r.Records, display.BytesText(int64(l.RecordSize)), r.Seconds, r.Failed)
+	row("records", "%d of %s in %g s; %d failed", r.Records, units.Size(int64(l.RecordSize)), r.Seconds, r.Failed)
 	row("producers", "%d; batches of %s, linger %g ms, acks=%s, %s, compression %s",
-		l.Producers, display.BytesText(int64(l.BatchSize)), l.Linger, l.Acks, idempotent, l.Compression)
+		l.Producers, units.Size(int64(l.BatchSize)), l.Linger, l.Acks, idempotent, l.Compression)
 	row("partitions", "%d; replicas of each: %d", l.Partitions, l.Replicas)
 	row("acknowledged", "%s", display.Clean(r.Meaning.Text))
 	if r.Latency != nil {

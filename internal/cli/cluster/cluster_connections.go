@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/admin"
 )
 
@@ -92,7 +93,7 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 		for _, key := range by {
 			cells = append(cells, display.Dash(display.Clean(values[key])))
 		}
-		grid = append(grid, append(cells, r.Connections, r.Idle, display.BytesText(r.BytesIn), display.BytesText(r.BytesOut)))
+		grid = append(grid, append(cells, r.Connections, r.Idle, units.Size(r.BytesIn), units.Size(r.BytesOut)))
 	}
 	text := command.GridText([]any{"BROKER", "CONNECTIONS", "LIMIT"}, totals) + "\n" +
 		command.GridText(append(header, "CONNECTIONS", "IDLE", "RECEIVED", "SENT"), grid)

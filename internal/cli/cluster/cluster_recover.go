@@ -25,6 +25,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 )
@@ -437,7 +438,7 @@ func backupText(heard int64, now time.Time) string {
 		return has + "the backup was taken."
 	}
 	at := time.UnixMilli(heard)
-	return fmt.Sprintf("%sat least %s UTC, %s ago.", has, at.UTC().Format(time.DateTime), max(0, now.Sub(at)).Round(time.Second))
+	return fmt.Sprintf("%sat least %s UTC, %s ago.", has, at.UTC().Format(time.DateTime), units.Duration(now.Sub(at).Round(time.Second)))
 }
 
 func heardText(heard int64, now time.Time) string {
@@ -446,7 +447,7 @@ func heardText(heard int64, now time.Time) string {
 	}
 	at := time.UnixMilli(heard)
 	return fmt.Sprintf("This broker was in contact with the others until at least %s UTC, %s ago.\nRecords that were acknowledged later may be missing, even where it counted as in sync.",
-		at.UTC().Format("2006-01-02 15:04:05"), max(0, now.Sub(at)).Round(time.Second))
+		at.UTC().Format("2006-01-02 15:04:05"), units.Duration(now.Sub(at).Round(time.Second)))
 }
 
 func plainIDs(list []kafka.BrokerID) []int32 {

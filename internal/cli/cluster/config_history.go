@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // allowHistory asks for confirmation if the config changes shorten the archive's history enough to delete restore
@@ -47,7 +48,7 @@ func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brok
 	if s.Archive == "" || history >= s.History {
 		return nil
 	}
-	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, durationText(s.History), durationText(history))
+	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, units.Duration(s.History), units.Duration(history))
 	loss := a.historyLoss(ctx, s.Summary, history)
 	if loss == "" && history < interval {
 		loss = "each restore point soon after the next one is made"
@@ -74,16 +75,6 @@ func newDuration(changes []kadm.AlterConfig, name string) (_ time.Duration, isSe
 	return time.Duration(value.Int) * time.Millisecond, err == nil
 }
 
-// durationText formats a duration with its unit, so that a user who meant days and set milliseconds notices the
-// mistake.
-func durationText(d time.Duration) string {
-	const day = 24 * time.Hour
-	if d >= day {
-		return fmt.Sprintf("%.4g day(s)", float64(d)/float64(day))
-	}
-	return d.String()
-}
-
 // historyLoss describes the restore points that would expire at once with the given history. It returns "" if there
 // are none.
 func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history time.Duration) string {
@@ -95,7 +86,7 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history ti
 	case o.OldestAge < history && !o.Adopted:
 		return ""
 	default: // There is no exact forecast, for example because the object store is failing or the broker is an older version.
-		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", durationText(history))
+		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", units.Duration(history))
 	}
 	if x.Points == 0 {
 		return ""

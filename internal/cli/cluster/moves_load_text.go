@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // decisionsShown is how many decisions of continuous balancing `cluster moves` lists without -O wide.
@@ -31,7 +32,7 @@ func trafficText(s reassignment.Status) string {
 	case !s.TrafficKnown:
 		return "The brokers have almost no traffic, so a balance spreads each topic evenly."
 	}
-	rate := func(now, after int64) string { return changeText(s, display.RateText(now), display.RateText(after)) }
+	rate := func(now, after int64) string { return changeText(s, units.Rate(now), units.Rate(after)) }
 	var grid [][]any
 	for _, b := range s.Brokers {
 		if b.State != stateUp {
@@ -48,7 +49,7 @@ func trafficText(s reassignment.Status) string {
 func hotText(s reassignment.Status, shown int) string {
 	var grid [][]any
 	for _, h := range s.Hot[:min(len(s.Hot), shown)] {
-		grid = append(grid, []any{h.Place.String(), display.RateText(h.In), display.RateText(h.Out), h.Reason})
+		grid = append(grid, []any{h.Place.String(), units.Rate(h.In), units.Rate(h.Out), h.Reason})
 	}
 	return gridText([]any{"HOT PARTITION", "IN", "OUT", "PROBLEM"}, grid, len(s.Hot))
 }
@@ -62,14 +63,14 @@ func continuousLines(c *reassignment.ContinuousStatus, wide bool) []string {
 		return []string{fmt.Sprintf("Continuous balancing is off (%s).", config.ContinuousBalanceKey)}
 	}
 	lines := []string{fmt.Sprintf("Continuous balancing is on, and has %s of its daily budget of %s left.",
-		display.BytesText(c.BytesLeft), display.BytesText(c.BytesPerDay))}
+		units.Size(c.BytesLeft), units.Size(c.BytesPerDay))}
 	for i, d := range c.Decisions {
 		if i == decisionsShown && !wide {
 			break
 		}
 		line := fmt.Sprintf("  %s  %s: %s", time.UnixMilli(int64(d.At)).UTC().Format(time.RFC3339), d.Action, d.Reason)
 		if d.Moves > 0 {
-			line += fmt.Sprintf(" (%d reassignment(s), %s)", d.Moves, display.BytesText(d.Bytes))
+			line += fmt.Sprintf(" (%d reassignment(s), %s)", d.Moves, units.Size(d.Bytes))
 		}
 		lines = append(lines, display.Clean(line))
 	}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -49,7 +50,7 @@ func brokerTableText(s reassignment.Status) string {
 	for _, b := range s.Brokers {
 		state, disk := b.State, "?"
 		if b.DownMs > 0 {
-			state += " for " + (time.Duration(b.DownMs) * time.Millisecond).Round(time.Second).String()
+			state += " for " + units.Millis(b.DownMs)
 		}
 		if !isStaying(b) {
 			state += ", " + b.Stage
@@ -71,7 +72,7 @@ func brokerTableText(s reassignment.Status) string {
 			}
 		}
 		grid = append(grid, []any{fmt.Sprint(b.ID), display.Dash(b.Rack), state, replicas,
-			change(leaders, b.After.Leaders), change(display.BytesText(b.Now.Bytes), display.BytesText(b.After.Bytes)), disk})
+			change(leaders, b.After.Leaders), change(units.Size(b.Now.Bytes), units.Size(b.After.Bytes)), disk})
 	}
 	return gridText([]any{"BROKER", "RACK", "STATE", "REPLICAS", "LEADERS", "BYTES", "DISK"}, grid, len(grid))
 }
@@ -113,7 +114,7 @@ func copyText(m reassignment.MoveStatus) string {
 	if m.Cause != "cancel" && slices.Equal(slices.Sorted(slices.Values(m.From)), slices.Sorted(slices.Values(m.To))) {
 		return "leader only"
 	}
-	return display.BytesText(m.BytesLeft)
+	return units.Size(m.BytesLeft)
 }
 
 func stuckText(s reassignment.Status, shown int) string {
@@ -153,12 +154,12 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 			left += " at " + config.MoveRateKey
 		}
 		lines[0] = fmt.Sprintf("%d reassignment(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
-			display.BytesText(s.BytesLeft), left)
+			units.Size(s.BytesLeft), left)
 	}
 	for _, b := range s.Brokers {
 		if b.Actual != nil && b.Actual.BytesBehind > 0 {
 			lines = append(lines, fmt.Sprintf("The replicas of broker %d that are not in sync have %s left to copy.", b.ID,
-				display.BytesText(b.Actual.BytesBehind)))
+				units.Size(b.Actual.BytesBehind)))
 		}
 	}
 	if s.StuckCount > 0 {
@@ -197,7 +198,7 @@ func policyLines(s reassignment.Status) (lines []string) {
 // is blocked.
 func progressOf(s reassignment.Status, what string) connect.Progress {
 	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d reassignment(s) and %s left, %s", s.RunningCount+s.PlannedCount,
-		display.BytesText(s.BytesLeft), ops.TimeLeft(s))}
+		units.Size(s.BytesLeft), ops.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 // topicToCompact is a topic whose cleanup.policy includes compact, but which has kept every record because the
@@ -71,7 +72,7 @@ func (s pendingCompaction) text(short bool) string {
 	for _, t := range s.Topics {
 		size := "size unknown"
 		if t.Bytes >= 0 {
-			size = display.BytesText(t.Bytes)
+			size = units.Size(t.Bytes)
 		}
 		names = append(names, fmt.Sprintf("%s (%s)", display.Clean(t.Topic), size))
 	}

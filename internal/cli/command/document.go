@@ -12,8 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 // Shape is the kind of value that a Node holds: none, a scalar, a list or a map.
@@ -54,7 +54,7 @@ func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 		return nil, fmt.Errorf("-f: %w", err)
 	}
 	if len(data) > documentBytesMax {
-		return nil, fmt.Errorf("-f %s: longer than %s", name, display.BytesText(documentBytesMax))
+		return nil, fmt.Errorf("-f %s: longer than %s", name, units.Size(documentBytesMax))
 	}
 	return ParseDocuments(name, data)
 }

@@ -3,7 +3,6 @@ package command
 import (
 	"math"
 
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/units"
 )
@@ -26,5 +25,5 @@ func RateText(rate int64) string {
 	if rate == 0 {
 		return "none"
 	}
-	return display.BytesText(rate) + "/s for each broker"
+	return units.Rate(rate) + " for each broker"
 }

@@ -11,8 +11,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
-	"holdfast/internal/ops"
-	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // These limit the length of the report, unless -O wide or --topic asks for all of it.
@@ -72,7 +71,7 @@ func writeReplacement(out *strings.Builder, x *risk.Replacement) {
 		receivers = "a broker that you add"
 	}
 	fmt.Fprintf(out, "\nIf broker %d is lost, copying its %s to %s takes %s at best (%s is %s).\n", x.Broker,
-		display.BytesText(x.Bytes), receivers, ops.TimeText(x.Seconds), config.MoveRateKey, display.RateText(x.Rate))
+		units.Size(x.Bytes), receivers, units.Estimate(x.Seconds), config.MoveRateKey, units.Rate(x.Rate))
 	if x.Seconds >= slowReplacementSeconds {
 		fmt.Fprintf(out, "Its partitions are a replica short meanwhile. If disks and network allow, raise the rate:\n"+
 			"  holdfast cluster config set %s=%dMiB\n", config.MoveRateKey, max(1, x.Rate>>20)*2)

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/resend"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 )
 
 func (a *app) groupCommand() *cobra.Command {
@@ -188,9 +189,9 @@ func totalText(g lag.Group, total int64) string {
 func lagText(g lag.Group) string {
 	switch {
 	case g.IsLagWhole() && g.IsLagAtMost():
-		return fmt.Sprintf("at most %s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
+		return fmt.Sprintf("at most %s, %s behind", recordsText(g.Lag), behindText(g.BehindMs))
 	case g.Lag != lag.Unknown && !g.IsLagAtMost():
-		return fmt.Sprintf("%s, %s behind", totalText(g, g.Lag), spell(g.BehindMs))
+		return fmt.Sprintf("%s, %s behind", totalText(g, g.Lag), behindText(g.BehindMs))
 	case g.LeastLag > 0 && !g.IsLagAtMost():
 		return "unknown, at least " + recordsText(g.LeastLag)
 	}
@@ -223,7 +224,7 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		members := wide || alike(g.Members)
 		var grid [][]any
 		for _, p := range g.Offsets {
-			lag, late := "?", spell(p.BehindMs)
+			lag, late := "?", behindText(p.BehindMs)
 			if p.Lag >= 0 {
 				lag = fmt.Sprint(p.Lag)
 			} else if p.Committed < 0 && p.Error == "" {
@@ -304,18 +305,12 @@ func (a *app) printMembers(out io.Writer, g lag.Group, wide bool) error {
 	return a.Grid([]any{"MEMBER", "INSTANCE", "CLIENT", "HOST", "PARTITIONS"}, grid)
 }
 
-// spell is a time in milliseconds for people.
-func spell(ms int64) string {
-	switch d := time.Duration(ms) * time.Millisecond; {
-	case ms < 0:
+// behindText formats how far a group is behind in time, or "?" if that is unknown.
+func behindText(ms int64) string {
+	if ms < 0 {
 		return "?"
-	case ms == 0:
-		return "0s"
-	case d < time.Minute:
-		return d.Round(100 * time.Millisecond).String()
-	default:
-		return d.Round(time.Second).String()
 	}
+	return units.Millis(ms)
 }
 
 // groupResult is what became of a group or of its offset in one partition.

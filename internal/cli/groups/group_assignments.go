@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/ops/txns"
+	"holdfast/internal/platform/units"
 )
 
 // assignmentText formats an assignment, for example "orders:0,1 refunds:2".
@@ -43,7 +43,7 @@ func pendingRevocationsText(g lag.Group) string {
 		line := fmt.Sprintf("Rebalance held up by: %s (%s at %s), which has yet to give up %s", display.Clean(m.Member),
 			display.Clean(display.Dash(m.Client)), display.Clean(display.Dash(m.Host)), assignmentText(m.Releasing))
 		if m.ReleasingMs >= 0 {
-			line += ", for " + txns.FormatMillis(m.ReleasingMs)
+			line += ", for " + units.Millis(m.ReleasingMs)
 		}
 		lines = append(lines, line+"\n")
 	}

@@ -28,7 +28,7 @@ func shareCells(q *lag.ShareStats, behindMs int64) []any {
 	if !q.IsKnown() {
 		return placeholderCells("?")
 	}
-	oldest := spell(behindMs)
+	oldest := behindText(behindMs)
 	if q.Waiting+q.InFlight+q.Archiving == 0 {
 		oldest = "-"
 	}

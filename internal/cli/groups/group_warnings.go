@@ -53,7 +53,7 @@ func pendingText(g lag.Group) string {
 }
 
 func blockingTxnText(h *lag.BlockingTxn) string {
-	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.FormatMillis(h.AgeMs),
+	return fmt.Sprintf("transaction %s (%s) for %s, since %s", h.Name, h.State, txns.MillisOrDash(h.AgeMs),
 		time.UnixMilli(h.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 }
 

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 const checkLong = `The command checks the connection and its permissions, topic names that are taken, settings that are
@@ -72,7 +73,7 @@ func writeReport(p *page, report cutover.Report, wide bool) {
 			p.Line("%8s %s.", "", f.Fix)
 		}
 	}
-	p.Line("%s, %s.", count(report.Count(cutover.Problem), "problem"), count(report.Count(cutover.Warning), "warning"))
+	p.Line("%s, %s.", units.Plural(report.Count(cutover.Problem), "problem"), units.Plural(report.Count(cutover.Warning), "warning"))
 }
 
 func (r *run) printAccess(ctx context.Context, l cutover.Link) error {

@@ -13,8 +13,8 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -158,17 +158,9 @@ func sizeText(bytes int64) string {
 	if bytes < 0 {
 		return "?"
 	}
-	return display.BytesText(bytes)
+	return units.Size(bytes)
 }
 
 func unmirroredText(left cutover.Sample) string {
-	return fmt.Sprintf("no mirror here for %s of the source: %s", count(left.Count, "topic"), left)
-}
-
-// count formats a number with a singular or plural noun, such as "1 topic" or "2 topics".
-func count[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprintf("no mirror here for %s of the source: %s", units.Plural(left.Count, "topic"), left)
 }

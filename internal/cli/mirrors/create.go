@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const createLong = `Each topic becomes a mirror: consumers can read it, and only the link writes to it until "mirror
@@ -90,11 +91,11 @@ func (o *createRun) create(ctx context.Context, l cutover.Link) error {
 			shell.Holdfast("mirror check", l.Name).With("-O", "wide"))
 	}
 	due := len(plan.NamesWith(cutover.ToCreate))
-	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
+	question := fmt.Sprintf("This copies %s to %s.", units.Plural(due, "topic"), o.Target)
 	return o.execute(&plan, due+len(plan.Groups) > 0, question, func() (string, error) {
 		err := l.Create(ctx, o.creation, &plan)
 		if n := len(plan.NamesWith(cutover.Created)); n > 0 {
-			return fmt.Sprintf("%s created; `%s` shows the progress", count(n, "mirror"), cutover.StatusCommand(l.Name)), err
+			return fmt.Sprintf("%s created; `%s` shows the progress", units.Plural(n, "mirror"), cutover.StatusCommand(l.Name)), err
 		}
 		if len(plan.Groups) > 0 {
 			return "no mirror was created; only offsets of groups were left to do", err
@@ -189,7 +190,7 @@ func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 		p.Line("This pattern replaces %s. The mirrors that exist go on.", cutover.Quoted(plan.Replaces))
 	}
 	if plan.Unmatched.Count > 0 {
-		p.Line("The pattern leaves out %s of the source: %s", count(plan.Unmatched.Count, "topic"), plan.Unmatched)
+		p.Line("The pattern leaves out %s of the source: %s", units.Plural(plan.Unmatched.Count, "topic"), plan.Unmatched)
 	}
 	for _, text := range plan.PatternWarnings {
 		p.Line("warning: %s", text)

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failbacksteps"
+	"holdfast/internal/platform/units"
 )
 
 // writeRedeliveries writes which jobs share groups get in the other cluster although they have finished or never
@@ -16,15 +17,15 @@ func writeRedeliveries(p *page, list ...mirrorsource.Redelivery) {
 	for _, r := range list {
 		if r.Finished > 0 {
 			p.Line("warning: group %s gets up to %s again, because only its start offsets move: %s", r.Group,
-				count(r.Finished, "finished job"), display.SomeNames(r.FinishedIn))
+				units.Plural(r.Finished, "finished job"), display.SomeNames(r.FinishedIn))
 			p.Line("  To avoid that, first let the workers finish the oldest jobs.")
 		}
 		if r.Unfinished > 0 {
-			p.Line("group %s has %s; delivery counts and pauses do not move", r.Group, count(r.Unfinished, "unfinished job"))
+			p.Line("group %s has %s; delivery counts and pauses do not move", r.Group, units.Plural(r.Unfinished, "unfinished job"))
 		}
 		if r.History > 0 {
 			p.Line("warning: group %s has no offset in %s, and reads up to %s there from the start", r.Group,
-				display.SomeNames(r.HistoryIn), count(r.History, "old record"))
+				display.SomeNames(r.HistoryIn), units.Plural(r.History, "old record"))
 			p.Line("  If those records are no jobs, skip them before the workers start here: " +
 				"`holdfast group seek GROUP --share --topic TOPIC -p PARTITION --to end`.")
 		}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failbacksteps"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -111,7 +112,8 @@ func (o *failbackRun) failBack(ctx context.Context, way failbacksteps.Failback) 
 	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("This closes %s on %s, and writes records and offsets to %s.", count(len(plan.Topics), "topic"), o.Target,
+	question := fmt.Sprintf("This closes %s on %s, and writes records and offsets to %s.",
+		units.Plural(len(plan.Topics), "topic"), o.Target,
 		o.config.Target())
 	if err := o.Confirm(o.yes || !plan.IsDue(), question); err != nil {
 		return err
@@ -142,8 +144,8 @@ func (o *failbackRun) failBack(ctx context.Context, way failbacksteps.Failback) 
 			}
 		}
 		if len(plan.Topics) > 0 {
-			p.Line("The source has the %s written here, and the offsets of %s.", count(records, "record"),
-				count(len(plan.Groups)-len(unfinished), "group"))
+			p.Line("The source has the %s written here, and the offsets of %s.", units.Plural(records, "record"),
+				units.Plural(len(plan.Groups)-len(unfinished), "group"))
 		}
 		if len(unfinished) > 0 {
 			p.Line("warning: not all offsets of these groups went back; set them at the source before they start: %s",
@@ -151,7 +153,7 @@ func (o *failbackRun) failBack(ctx context.Context, way failbacksteps.Failback) 
 		}
 		writeSchemasLeft(p, plan.Schemas)
 		p.Line("%s moved back, and closed here. Start the clients with the address of the source.",
-			count(len(plan.Topics)+len(plan.Before), "topic"))
+			units.Plural(len(plan.Topics)+len(plan.Before), "topic"))
 	})
 }
 
@@ -211,7 +213,7 @@ func writeFailbackPlan(p *page, plan failbacksteps.Plan, wide bool) {
 	p.Grid([]any{"TOPIC", "PARTITIONS", "RECORDS", "TO WRITE", "SIZE"}, rows)
 	writeSpans(p, plan, spans, wide)
 	if plan.Schemas.IDs > 0 {
-		p.Line("The source gets %s first.", count(plan.Schemas.IDs, "schema"))
+		p.Line("The source gets %s first.", units.Plural(plan.Schemas.IDs, "schema"))
 	}
 	writeSchemasLeft(p, plan.Schemas)
 	for _, t := range plan.Topics {
@@ -219,11 +221,11 @@ func writeFailbackPlan(p *page, plan failbacksteps.Plan, wide bool) {
 			p.Line("%s is compacted: the source gets the surviving records and tombstones, and not the values that they replaced.", t.Topic)
 		}
 		if t.Adds > 0 {
-			p.Line("%s gets %s more at the source.", t.Topic, count(t.Adds, "partition"))
+			p.Line("%s gets %s more at the source.", t.Topic, units.Plural(t.Adds, "partition"))
 		}
 		if t.Surplus > 0 {
 			p.Line("warning: %s has %s more at the source, so keys will go to other partitions there", t.Topic,
-				count(t.Surplus, "partition"))
+				units.Plural(t.Surplus, "partition"))
 		}
 	}
 	writeFailbackGroups(p, plan, wide)
@@ -353,7 +355,8 @@ func (o *failbackRun) reopen(ctx context.Context, way failbacksteps.Failback) er
 	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
-	question := fmt.Sprintf("This opens %s on %s. No client may write to them at the source.", count(len(plan.Topics), "topic"), o.Target)
+	question := fmt.Sprintf("This opens %s on %s. No client may write to them at the source.",
+		units.Plural(len(plan.Topics), "topic"), o.Target)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
@@ -362,8 +365,8 @@ func (o *failbackRun) reopen(ctx context.Context, way failbacksteps.Failback) er
 	}
 	return o.Show(plan, func(p *page, _ bool) {
 		if plan.Present > 0 {
-			p.Line("The source keeps the %s that it has got. A later failback continues after them.", count(plan.Present, "record"))
+			p.Line("The source keeps the %s that it has got. A later failback continues after them.", units.Plural(plan.Present, "record"))
 		}
-		p.Line("%s open for writes here.", count(len(plan.Topics), "topic"))
+		p.Line("%s open for writes here.", units.Plural(len(plan.Topics), "topic"))
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // linkResult is the JSON or YAML output of `mirror throttle` and `mirror remove`.
@@ -82,7 +83,7 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)
 	case status.Controller != nil && status.Controller.LateOffsets > 0:
 		r.Say("warning: the source has %s that this cluster lacks; `%s` needs the link to copy them",
-			count(status.Controller.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
+			units.Plural(status.Controller.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
 	case len(status.Topics) > 0 && (status.Controller == nil || status.Controller.Problem != nil || status.Controller.Uncompared > 0):
 		r.Say("warning: it is not known whether the source has taken records since the promotion; `%s` says why",
 			cutover.StatusCommand(l.Name))

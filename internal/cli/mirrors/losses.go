@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/platform/units"
 )
 
 const lossesLong = `These are the offsets that the mirrors lack, or may lack. They are stored with the topics, and stay
@@ -119,11 +120,11 @@ func (r *run) accept(ctx context.Context, l cutover.Link, cause mirrorcall.LossC
 	if err := l.Accept(ctx, list); err != nil {
 		return err
 	}
-	return r.Show(lossesResult{l.Name, "accepted", list}, func(p *page, _ bool) { p.Line("%s accepted", count(len(list), "range")) })
+	return r.Show(lossesResult{l.Name, "accepted", list}, func(p *page, _ bool) { p.Line("%s accepted", units.Plural(len(list), "range")) })
 }
 
 func acceptQuestion(list []mirrorcall.Loss, target any) string {
-	text := fmt.Sprintf("This accepts %s on %v.", count(len(list), "range"), target)
+	text := fmt.Sprintf("This accepts %s on %v.", units.Plural(len(list), "range"), target)
 	if slices.ContainsFunc(list, func(x mirrorcall.Loss) bool { return x.Cause == mirrorcall.Unchecked }) {
 		text += " The unchecked records are then deleted, and may be the only copy."
 	}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 const moveGroupLong = `Stop the consumers, run the command, and start them with the address of this cluster. They go on in
@@ -68,7 +69,7 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	return display.CmpOr(r.Show(moves, func(p *page, _ bool) {
 		writeChanges(p, moves, planned)
 		if movable() > 0 {
-			p.Line("%s moved. Start the consumers with the address of this cluster.", count(movable(), "group"))
+			p.Line("%s moved. Start the consumers with the address of this cluster.", units.Plural(movable(), "group"))
 		}
 	}), r.failedMoves(moves))
 }

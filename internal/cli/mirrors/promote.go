@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 )
 
 const promoteLong = `Turn mirrors into ordinary, writable topics. First stop their producers and consumers at the source.
@@ -156,7 +157,7 @@ func (o *promoteRun) question(plan cutover.PromotionPlan) string {
 	if !plan.IsDue() {
 		return fmt.Sprintf("This commits these offsets on %s.", o.Target)
 	}
-	text := fmt.Sprintf("This promotes %s on %s, and ends the copying from the source.", count(len(plan.Topics), "topic"), o.Target)
+	text := fmt.Sprintf("This promotes %s on %s, and ends the copying from the source.", units.Plural(len(plan.Topics), "topic"), o.Target)
 	if o.promotion.Force {
 		text += " What was not copied is lost."
 	}
@@ -223,7 +224,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	p.Grid([]any{"TOPIC", "PARTITIONS", "SIZE"}, rows)
 	for _, t := range plan.Topics {
 		if t.Skipped > 0 {
-			p.Line("warning: %s: the source deleted %s before they were copied", t.Topic, count(t.Skipped, "offset"))
+			p.Line("warning: %s: the source deleted %s before they were copied", t.Topic, units.Plural(t.Skipped, "offset"))
 		}
 		if t.Overdue {
 			p.Line("warning: %s: a group has not read records that are older than retention.ms. They are kept for a day; "+
@@ -285,7 +286,7 @@ func (o *promoteRun) writeLoss(p *page, plan cutover.PromotionPlan) {
 		}
 	}
 	if len(skipping) > 0 {
-		p.Line("In each partition of %s, %s stay unused.", display.SomeNames(skipping), count(o.promotion.Skip, "offset"))
+		p.Line("In each partition of %s, %s stay unused.", display.SomeNames(skipping), units.Plural(o.promotion.Skip, "offset"))
 	}
 }
 
@@ -299,7 +300,7 @@ func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cu
 		if m.Error != nil {
 			p.Line("warning: group %s may stand below the start of a log. Stop its consumers, and run the command again.", m.Group)
 		} else if m.Raised > 0 {
-			p.Line("group %s: %s raised to the start of the log", m.Group, count(m.Raised, "offset"))
+			p.Line("group %s: %s raised to the start of the log", m.Group, units.Plural(m.Raised, "offset"))
 		}
 	}
 	if plan.Open {
@@ -323,7 +324,7 @@ func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cu
 // promotedText counts the topics that this run promoted or, if there are none, the topics promoted earlier.
 func promotedText(plan cutover.PromotionPlan) string {
 	if len(plan.Topics) == 0 {
-		return count(len(plan.Before), "topic") + " promoted before,"
+		return units.Plural(len(plan.Before), "topic") + " promoted before,"
 	}
-	return count(len(plan.Topics), "topic") + " promoted"
+	return units.Plural(len(plan.Topics), "topic") + " promoted"
 }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // readersFirst is advice on the order in which to migrate a chain of applications: consumers before the topics that
@@ -56,7 +57,7 @@ func writersText(w cutover.TopicProducers) string {
 		parts = append(parts, "transactional id "+namesText(w.Transactional))
 	}
 	if w.Unnamed > 0 {
-		parts = append(parts, count(w.Unnamed, "producer")+" without a name")
+		parts = append(parts, units.Plural(w.Unnamed, "producer")+" without a name")
 	}
 	if len(parts) == 0 || w.Error != nil {
 		parts = append(parts, "unknown")

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const saveLong = `Append the records that only the source has to the promoted topics: those of a producer that was
@@ -92,26 +93,26 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 	for _, s := range done {
 		place := mirrorstatus.PartitionOf(s.Loss)
 		if saved += s.Saved; s.Present > 0 {
-			p.Line("%s: %s here already", place, count(s.Present, "record"))
+			p.Line("%s: %s here already", place, units.Plural(s.Present, "record"))
 		}
 		if n := len(s.Superseded); n > display.SomeShown && !wide {
 			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v and more; -O wide or json lists them", place,
-				count(n, "record"), s.Superseded[:display.SomeShown])
+				units.Plural(n, "record"), s.Superseded[:display.SomeShown])
 		} else if n > 0 {
-			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v", place, count(n, "record"), s.Superseded)
+			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v", place, units.Plural(n, "record"), s.Superseded)
 		}
 		if s.Uncertain > 0 {
 			p.Line("%s: %s left out as uncertain: the source has rewound, and what was saved before is no longer here to compare", place,
-				count(s.Uncertain, "offset"))
+				units.Plural(s.Uncertain, "offset"))
 		}
 		if s.Gone > 0 {
-			p.Line("%s: the source no longer has %s of %s", place, count(s.Gone, "offset"), mirrorstatus.Offsets(s.Loss))
+			p.Line("%s: the source no longer has %s of %s", place, units.Plural(s.Gone, "offset"), mirrorstatus.Offsets(s.Loss))
 		}
 		if s.Error != nil {
 			p.Line("%s: not saved to its end: %s", place, s.Error.Text)
 		}
 	}
-	p.Line("%s saved", count(saved, "record"))
+	p.Line("%s saved", units.Plural(saved, "record"))
 }
 
 // unsavedError returns an error for the first range of late records that was not saved completely, or nil if all

@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failbacksteps"
+	"holdfast/internal/platform/units"
 )
 
 // writeSchemas writes the state of schema copying for a link. It writes nothing if the source has no schemas.
@@ -18,7 +19,7 @@ func writeSchemas(p *page, s *mirrorcall.Schemas) {
 	case s.Read == mirrorcall.Never:
 		p.Line("Schemas: those of %s have not all been read yet.", cmp.Or(s.URL, "the source"))
 	default:
-		p.Line("Schemas: %s told by %s, %s ago.", count(s.IDs, "id"), cmp.Or(s.URL, "the source"), windowText(s.Read))
+		p.Line("Schemas: %s told by %s, %s ago.", units.Plural(s.IDs, "id"), cmp.Or(s.URL, "the source"), windowText(s.Read))
 	}
 }
 

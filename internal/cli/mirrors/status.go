@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const statusLong = `The status has the lag in offsets, the bytes and the time left, and what is wrong. After a promotion
@@ -144,7 +145,7 @@ func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 	}
 	p.Grid([]any{"TOPIC", "STATE", "PARTITIONS", "LAG", "COPIED", "LEFT"}, rows)
 	if l.Skipped > 0 {
-		p.Line("The source deleted %s before they were copied.", count(l.Skipped, "offset"))
+		p.Line("The source deleted %s before they were copied.", units.Plural(l.Skipped, "offset"))
 	}
 	for _, x := range l.Late {
 		late = append(late, []any{x.Topic, fmt.Sprint(x.Partition), fmt.Sprintf("%d to %d", x.From, x.To-1)})
@@ -205,10 +206,10 @@ func progressText(l mirrorstatus.Link) string {
 		text = fmt.Sprintf("%s, and it is not known how far behind", l.State)
 	}
 	if !l.IsStopped() {
-		text += fmt.Sprintf(", at %s/s", display.BytesText(l.Rate))
+		text += fmt.Sprintf(", at %s/s", units.Size(l.Rate))
 	}
 	if l.TimeLeft > 0 {
-		text += fmt.Sprintf(", %s and about %s left", sizeText(l.BytesLeft), l.TimeLeft.Round(time.Second))
+		text += fmt.Sprintf(", %s and about %s left", sizeText(l.BytesLeft), units.Duration(l.TimeLeft.Round(time.Second)))
 	}
 	return text
 }
@@ -227,8 +228,7 @@ func windowText(window time.Duration) string {
 	if window == mirrorcall.Never {
 		return "not known"
 	}
-	// Round up, so that the replication lag is never understated.
-	return (window + time.Second - 1).Truncate(time.Second).String()
+	return units.DurationRoundedUp(window)
 }
 
 func writePartitions(p *page, s mirrorcall.Status) {

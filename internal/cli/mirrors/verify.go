@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const verifyLong = `The comparison covers the offset, timestamp, key, value and headers of every committed record. The
@@ -80,9 +81,9 @@ func (r *run) writeVerification(p *page, v cutover.Verification) {
 		for ; n < len(rest) && rest[n].Topic == rest[0].Topic; n++ {
 			records, keys = records+rest[n].Records, keys+rest[n].Keys
 		}
-		compared := count(records, "record")
+		compared := units.Plural(records, "record")
 		if rest[0].Compacted {
-			compared = count(keys, "key")
+			compared = units.Plural(keys, "key")
 		}
 		rows, rest = append(rows, []any{rest[0].Topic, fmt.Sprint(n), compared, resultOf(rest[:n])}), rest[n:]
 	}

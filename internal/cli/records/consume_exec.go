@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -189,7 +190,7 @@ func (w *shareConsumer) awaitCommand(ctx context.Context, cmd *exec.Cmd, r *kgo.
 			stop()
 		case <-reminder.C():
 			ran += longRunReminder
-			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", recordName(r), ran, cmd.Process.Pid,
+			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", recordName(r), units.Duration(ran), cmd.Process.Pid,
 				w.exec.limitText())
 			reminder.Reset(longRunReminder)
 		case <-tooLate:

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/recordjson"
+	"holdfast/internal/platform/units"
 )
 
 // recordParser makes records of an input.
@@ -51,7 +51,7 @@ func (l lineReader) next() ([]byte, error) {
 			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("a line is longer than %s", display.BytesText(lineMax))
+	return nil, fmt.Errorf("a line is longer than %s", units.Size(lineMax))
 }
 
 // jsonlParser reads what consume -f jsonl writes: one record a line. Key, value, headers and

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/ops/produce"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // producing is one run of produce. One goroutine reads and sends; promises of
@@ -509,7 +510,7 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 		if !g.asked.Swap(true) {
 			go g.p.tellTroubles(ctx)
 		}
-		g.p.app.Talk("waiting for %s for %s: %s; %s", where, oldest.Round(time.Second), g.p.waits.why(), what)
+		g.p.app.Talk("waiting for %s for %s: %s; %s", where, units.Duration(oldest.Round(time.Second)), g.p.waits.why(), what)
 	}
 	if g.p.app.Streams.ErrTTY && begun {
 		g.shown = true

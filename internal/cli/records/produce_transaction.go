@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // transactionOptions holds the flags of `produce --transaction`.
@@ -292,7 +293,7 @@ func (p *producing) abort(ctx context.Context, records int64, began time.Time, c
 		})
 		switch {
 		case p.clock.Since(began) >= p.txn.timeout:
-			p.app.Talk("the transaction took longer than %s; --transaction-timeout gives it more time", p.txn.timeout)
+			p.app.Talk("the transaction took longer than %s; --transaction-timeout gives it more time", units.Duration(p.txn.timeout))
 		// The coordinator has already aborted the transaction.
 		case errors.Is(err, kerr.ProducerFenced), errors.Is(err, kerr.InvalidProducerEpoch):
 		case err != nil:

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/compaction"
 )
@@ -71,7 +72,7 @@ func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
 }
 
 func (s *compactedSum) String() string {
-	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, display.BytesText(s.bytes))
+	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, units.Size(s.bytes))
 	if s.removed > 0 {
 		text += fmt.Sprintf("; the last round removed %d record(s)", s.removed)
 	}
@@ -146,9 +147,9 @@ func (a *App) printCompaction(t DescribedTopic) error {
 			keys, last := "?", "never"
 			if r.LastRound > 0 {
 				ago := a.Streams.Clock.Now().Sub(time.UnixMilli(int64(r.LastRound)))
-				keys, last = fmt.Sprint(r.Keys), max(ago, 0).Round(time.Second).String()+" ago"
+				keys, last = fmt.Sprint(r.Keys), units.Duration(ago.Round(time.Second))+" ago"
 			}
-			grid = append(grid, []any{p.Partition, r.Broker, display.BytesText(r.CleanBytes), display.BytesText(r.DirtyBytes + r.HeldBytes), keys,
+			grid = append(grid, []any{p.Partition, r.Broker, units.Size(r.CleanBytes), units.Size(r.DirtyBytes + r.HeldBytes), keys,
 				last, display.Clean(r.State)})
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -134,22 +135,10 @@ func undoOutcome(keeping reassignment.Deletions, unknown error, now bool, topics
 				id, config.PurgeFillKey)
 		}
 	}
-	return "can be undone for " + durationText(keeping.KeptForMs) + ", unless the room is needed sooner", ""
+	return "can be undone for " + units.Millis(keeping.KeptForMs) + ", unless the room is needed sooner", ""
 }
 
 const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."
-
-// durationText formats milliseconds as a duration without trailing zero units, such as "24h" instead of "24h0m0s".
-func durationText(millis int64) string {
-	text := (time.Duration(millis) * time.Millisecond).String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
-}
 
 // deletionPlan returns a "would-delete" result that describes each topic's contents, and the total number of
 // records.

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -356,7 +357,7 @@ func (a *App) printTopic(t DescribedTopic) error {
 	for _, p := range t.Partitions {
 		size := "?"
 		if p.Bytes != nil {
-			size = display.BytesText(*p.Bytes)
+			size = units.Size(*p.Bytes)
 		}
 		row := []any{p.Partition, leaderText(p.Leader), p.LeaderEpoch, IDs(p.Replicas), isrText(p), command.Offset(p.Start), command.Offset(p.End), size}
 		if p.Error != "" {

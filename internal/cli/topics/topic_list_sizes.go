@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -73,7 +73,7 @@ func RateCells(rates *loadmeter.Rates) []any {
 	if rates == nil {
 		return []any{"?", "?"}
 	}
-	return []any{display.RateText(rates.In), display.RateText(rates.Out)}
+	return []any{units.Rate(rates.In), units.Rate(rates.Out)}
 }
 
 // listedSizeText formats a size for `topic list`, or returns "?" if the size is unknown.
@@ -81,5 +81,5 @@ func listedSizeText(size *int64) string {
 	if size == nil {
 		return "?"
 	}
-	return display.BytesText(*size)
+	return units.Size(*size)
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
@@ -61,12 +62,12 @@ func limitText(l plan.Limit, w plan.RetentionWait) string {
 	case config.GroupsKey:
 		return fmt.Sprintf("%s: records and tombstones no longer wait for %s", l.Key, plan.GroupsText(l.Groups))
 	case config.GroupsMaxKey:
-		return fmt.Sprintf("%s=%d: records older than %s no longer wait for %s", l.Key, l.Age.Milliseconds(), l.Age,
+		return fmt.Sprintf("%s=%d: records older than %s no longer wait for %s", l.Key, l.Age.Milliseconds(), units.Duration(l.Age),
 			plan.GroupsText(l.Groups))
 	case plan.AgeKey:
-		return fmt.Sprintf("retention.ms=%d: records older than %s %s", l.Age.Milliseconds(), l.Age, deleted)
+		return fmt.Sprintf("retention.ms=%d: records older than %s %s", l.Age.Milliseconds(), units.Duration(l.Age), deleted)
 	case plan.SizeKey:
-		return fmt.Sprintf("retention.bytes=%d: the oldest records of a partition above %s %s", l.Size, display.BytesText(l.Size), deleted)
+		return fmt.Sprintf("retention.bytes=%d: the oldest records of a partition above %s %s", l.Size, units.Size(l.Size), deleted)
 	}
 	return fmt.Sprintf("cleanup.policy=%s: records beyond retention.ms and retention.bytes are permanently deleted",
 		display.Clean(l.Policy))

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 const topicMoveLong = `The first broker of --to is the preferred leader. On a terminal the command shows the plan and asks
@@ -151,7 +152,7 @@ func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicR
 		}
 		r := topicResult{Topic: t.Topic, Partition: &index, Result: "moving", Detail: fmt.Sprintf("brokers %v -> %v", target, o.to)}
 		if n := sizes[index] * int64(len(without(o.to, p.Replicas))); n > 0 {
-			r.Detail += ", " + display.BytesText(n) + " to copy"
+			r.Detail += ", " + units.Size(n) + " to copy"
 		}
 		switch {
 		case isMoving && slices.Equal(target, o.to):

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // replicaSizes returns the size in bytes of each replica, by partition and broker. Brokers that do not respond
@@ -71,9 +72,9 @@ func (p *timeEstimator) text(now time.Time, left int64) string {
 	if left > p.from {
 		*p = timeEstimator{now, left}
 	}
-	text := display.BytesText(left) + " left"
+	text := units.Size(left) + " left"
 	if done := p.from - left; done > 0 {
-		text += ", " + ops.TimeText(int64(now.Sub(p.since).Seconds()*float64(left)/float64(done)))
+		text += ", " + units.Estimate(int64(now.Sub(p.since).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }

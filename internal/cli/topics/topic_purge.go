@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -71,7 +72,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
 	o.noteArchivedCopy(ctx)
-	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s%s cannot be undone.", len(list), display.BytesText(bytes), o.Target,
+	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s%s cannot be undone.", len(list), units.Size(bytes), o.Target,
 		inStore)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err

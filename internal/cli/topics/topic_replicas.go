@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -203,7 +204,8 @@ func (p *describedPartition) copies() string {
 	var list []string
 	for _, r := range p.States {
 		if r.Left != nil && r.Fault == "" {
-			list = append(list, fmt.Sprintf("broker %d is catching up: %d record(s) and about %s to go", r.Broker, *r.Lag, display.BytesText(*r.Left)))
+			list = append(list, fmt.Sprintf("broker %d is catching up: %d record(s) and about %s to go",
+				r.Broker, *r.Lag, units.Size(*r.Left)))
 		}
 	}
 	return strings.Join(list, "; ")
@@ -331,7 +333,7 @@ func bytesRow(t DescribedTopic, brokers []int32) []any {
 			row = append(row, "?")
 			continue
 		}
-		row = append(row, display.BytesText(total))
+		row = append(row, units.Size(total))
 	}
 	return row
 }

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -74,7 +74,7 @@ func TestDescribe_CatchingUp(t *testing.T) {
 	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
 	p.addReplicas("t", false, indexReplicas(map[int32][]admin.PartitionStatus{1: status(true, 900, 9_000_000),
 		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}))
-	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+display.BytesText(8_000_000)+" to go"; got != want {
+	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+units.Size(8_000_000)+" to go"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// In page-cache mode what is there counts, and hardly any of it is durable.

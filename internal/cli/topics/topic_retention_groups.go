@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 // warnMissingGroups warns about groups that are being added to a topic's retention.groups but do not exist. A
@@ -33,7 +34,7 @@ func (t DescribedTopic) waitingLine() string {
 	}
 	limit := "without a limit"
 	if w.Ends {
-		limit = "until records are " + durationText(w.Max.Milliseconds()) + " old"
+		limit = "until records are " + units.Duration(w.Max) + " old"
 	}
 	return fmt.Sprintf("Retention waits for: %s  (%s)\n", plan.GroupsText(w.Groups), limit)
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // offsetsSince looks up the first offset at or after a time in each partition, and omits the partitions that get no
@@ -46,12 +47,12 @@ func (a *App) printTier(t DescribedTopic) error {
 		if x == nil {
 			continue
 		}
-		stored, eviction := display.BytesText(x.StoredBytes), display.Dash(display.Clean(x.WaitsFor))
+		stored, eviction := units.Size(x.StoredBytes), display.Dash(display.Clean(x.WaitsFor))
 		if x.IsAttached {
 			stored = "?"
 		}
 		if x.WaitingBytes > 0 {
-			eviction = display.BytesText(x.WaitingBytes) + ": " + eviction
+			eviction = units.Size(x.WaitingBytes) + ": " + eviction
 		}
 		grid = append(grid, []any{p.Partition, spanText(int64(x.LocalStart), p.End), listedSizeText(p.Bytes),
 			spanText(int64(x.StoredStart), int64(x.StoredEnd)), stored, eviction})
@@ -91,9 +92,9 @@ func (t *DescribedTopic) addStoredSize() {
 // sizeText formats the size of a topic on the disks, which must be known, and the size of a tiered topic in the store.
 func (t traffic) sizeText() string {
 	if !t.IsTiered {
-		return display.BytesText(*t.Bytes)
+		return units.Size(*t.Bytes)
 	}
-	return fmt.Sprintf("%s on the disks, %s in the store", display.BytesText(*t.Bytes), listedSizeText(t.StoredBytes))
+	return fmt.Sprintf("%s on the disks, %s in the store", units.Size(*t.Bytes), listedSizeText(t.StoredBytes))
 }
 
 // addListedTiers notes what the store has of each listed topic that is tiered.
@@ -116,7 +117,7 @@ func (t listedTopic) storedText() string {
 // keptSizeText formats the size of a deleted topic on the disks, and also in the store if the topic is tiered.
 func keptSizeText(local int64, id string, tiered map[string]archivecall.TieredTopic) string {
 	if x, isTiered := tiered[id]; isTiered {
-		return fmt.Sprintf("%s on the disks, %s in the store", display.BytesText(local), ops.StoredText(x))
+		return fmt.Sprintf("%s on the disks, %s in the store", units.Size(local), ops.StoredText(x))
 	}
-	return display.BytesText(local)
+	return units.Size(local)
 }

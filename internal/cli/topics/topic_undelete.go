@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const topicUndeleteLong = "The topic returns with its records, its settings and the offsets of its groups.\n" +
@@ -107,12 +108,8 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	if warning := display.Deref(answer.ErrorMessage); warning != "" {
 		o.Say("warning: %s: %s", display.Clean(cmp.Or(o.as, name)), display.Clean(warning))
 	}
-	noun := "partitions"
-	if t.Partitions == 1 {
-		noun = "partition"
-	}
 	r := topicResult{Topic: cmp.Or(o.as, name), ID: t.ID, Result: "undeleted",
-		Detail: fmt.Sprintf("%d %s, deleted at %s", t.Partitions, noun, timeText(t.DeletedAt))}
+		Detail: fmt.Sprintf("%s, deleted at %s", units.Plural(t.Partitions, "partition"), timeText(t.DeletedAt))}
 	if r.Topic != name {
 		r.Detail += " as " + display.Clean(name)
 	}
@@ -137,7 +134,7 @@ func (o *topicUndelete) lastIsPartial(all []reassignment.DeletedTopic) error {
 			undelete = undelete.With("--force")
 		}
 		fmt.Fprintf(&choices, "\n%s that was deleted at %s (%s):\n  %s",
-			what, timeText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
+			what, timeText(t.DeletedAt), units.Size(t.Bytes), undelete)
 	}
 	return failure.WithFix(fmt.Errorf("%d deleted topics are called %s, and the last one is a partial copy, which may lack records",
 		len(all), display.Clean(all[0].Topic)), "Choose one by its id. Before --force, stop the clients of the copy.%s", &choices)

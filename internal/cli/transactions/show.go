@@ -62,7 +62,7 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 		}
 		var grid [][]any
 		for _, t := range f.List {
-			row := []any{t.Name(), t.StatusLabel(), txns.FormatMillis(t.AgeMs), txns.FormatMillis(int64(t.TimeoutMs)), t.Where(),
+			row := []any{t.Name(), t.StatusLabel(), txns.MillisOrDash(t.AgeMs), txns.MillisOrDash(int64(t.TimeoutMs)), t.Where(),
 				t.Producer, t.Epoch, number(t.Coordinator)}
 			grid = append(grid, row[:len(header)])
 		}
@@ -167,7 +167,7 @@ func headOf(t *txns.Transaction) string {
 	if t.Began > 0 {
 		fmt.Fprintf(&b, "Began:        %s", time.UnixMilli(t.Began).UTC().Format("2006-01-02 15:04:05 UTC"))
 		if !t.IsFinished() {
-			fmt.Fprintf(&b, ", %s ago", txns.FormatMillis(t.AgeMs))
+			fmt.Fprintf(&b, ", %s ago", txns.MillisOrDash(t.AgeMs))
 		}
 		// Only partition leaders know this transaction, and a restarted leader measures its age from the restart.
 		if t.Coordinator < 0 {
@@ -175,7 +175,7 @@ func headOf(t *txns.Transaction) string {
 		}
 		b.WriteString("\n")
 	}
-	fmt.Fprintf(&b, "Timeout:      %s\n", txns.FormatMillis(int64(t.TimeoutMs)))
+	fmt.Fprintf(&b, "Timeout:      %s\n", txns.MillisOrDash(int64(t.TimeoutMs)))
 	return b.String()
 }
 

@@ -3,6 +3,8 @@ package healthcheck
 import (
 	"fmt"
 	"time"
+
+	"holdfast/internal/platform/units"
 )
 
 // catchUpSamples is how many measurements the estimate of a CatchUp is based on.
@@ -30,29 +32,12 @@ func (c *CatchUp) String() string {
 		return ""
 	}
 	first, last := c.samples[0], c.samples[len(c.samples)-1]
-	text, took := formatBytes(last.left)+" left to copy", last.at-first.at
+	text, took := units.Size(last.left)+" left to copy", last.at-first.at
 	switch {
 	case last.left < first.left:
-		return text + ", about " + formatEstimate(took.Seconds()*float64(last.left)/float64(first.left-last.left))
+		return text + ", " + units.Estimate(int64(took.Seconds()*float64(last.left)/float64(first.left-last.left)))
 	case took >= time.Minute:
-		return fmt.Sprintf("%s, which is no less than %v ago", text, took.Round(time.Second))
+		return fmt.Sprintf("%s, which is no less than %v ago", text, units.Duration(took.Round(time.Second)))
 	}
 	return text
-}
-
-func formatBytes(n int64) string {
-	if n >= 1<<30 {
-		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
-	}
-	return fmt.Sprintf("%.1f MiB", max(0.1, float64(n)/(1<<20)))
-}
-
-func formatEstimate(seconds float64) string {
-	switch {
-	case seconds < 120:
-		return fmt.Sprintf("%.0f s", max(1, seconds))
-	case seconds < 7200:
-		return fmt.Sprintf("%.0f min", seconds/60)
-	}
-	return fmt.Sprintf("%.1f h", seconds/3600)
 }

@@ -20,7 +20,7 @@ func TestCatchUp_EstimatesFromTheRecentRate(t *testing.T) {
 	c.Add(0, 2048*mib)
 	expect("2.0 GiB left to copy")
 	c.Add(1448*time.Second, 600*mib)
-	expect("600.0 MiB left to copy, about 10 min")
+	expect("600.0 MiB left to copy, about 10m")
 	for i := range 60 {
 		c.Add(time.Hour+time.Duration(i)*5*time.Second, 500*mib)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/lifecycle/slowbroker"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -41,35 +42,24 @@ func (l DemotedLag) String() string {
 	case l.LagMs == 0:
 		return text + "not behind"
 	default:
-		return text + formatDelay(time.Duration(l.LagMs)*time.Millisecond) + " behind"
+		return text + units.Millis(l.LagMs) + " behind"
 	}
-}
-
-// formatDelay formats a duration with only its significant digits, such as 120µs, 210ms or 2.1s.
-func formatDelay(d time.Duration) string {
-	switch {
-	case d >= time.Second:
-		return d.Round(100 * time.Millisecond).String()
-	case d >= time.Millisecond:
-		return d.Round(time.Millisecond).String()
-	}
-	return d.Round(10 * time.Microsecond).String()
 }
 
 // slowPart returns the name and the formatted value of the larger of a broker's two latencies, disk or network.
 func slowPart(d meta.Delays) (what, takes string) {
 	if d.Link > d.Disk {
-		return "its round trip to other brokers", formatDelay(d.Link)
+		return "its round trip to other brokers", units.Duration(d.Link)
 	}
-	return "its disk", formatDelay(d.Disk)
+	return "its disk", units.Duration(d.Disk)
 }
 
 // DemotedBroker returns the check that a demoted broker reports about itself. `now` holds the broker's current
 // latencies.
 func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	what, took := slowPart(d.Delays)
-	why := fmt.Sprintf(": %s took %s, the others %s", what, took, formatDelay(d.Delays.Others))
-	until := fmt.Sprintf("it comes back after %v at normal speed", d.Probation)
+	why := fmt.Sprintf(": %s took %s, the others %s", what, took, units.Duration(d.Delays.Others))
+	until := fmt.Sprintf("it comes back after %v at normal speed", units.Duration(d.Probation))
 	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
 	if d.Rank == meta.DemotedAsCutOff {
 		return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted, Reason: fmt.Sprintf("broker %d is demoted since %s: most "+
@@ -78,9 +68,9 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	if d.Rank == meta.DemotedByHand {
 		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
 	}
-	present := fmt.Sprintf("Its disk (%s) takes %s now", dir, formatDelay(now.Disk))
+	present := fmt.Sprintf("Its disk (%s) takes %s now", dir, units.Duration(now.Disk))
 	if d.Delays.Link > d.Delays.Disk {
-		present = fmt.Sprintf("It takes %s now", formatDelay(now.Link))
+		present = fmt.Sprintf("It takes %s now", units.Duration(now.Link))
 	}
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
 		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
@@ -90,7 +80,7 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 // metadata shows the demotion.
 func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) Check {
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
-		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, formatDelay(disk))}
+		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, units.Duration(disk))}
 }
 
 var notDemoted = map[slowbroker.Reason]string{

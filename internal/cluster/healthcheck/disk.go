@@ -3,13 +3,15 @@ package healthcheck
 import (
 	"fmt"
 	"time"
+
+	"holdfast/internal/platform/units"
 )
 
 // HangingDisk returns the failed check of a broker whose disk hangs. Such a broker reports no other checks.
 func HangingDisk(dir string, since time.Duration) Check {
 	return Check{Name: "disk", Cause: DiskHangs,
 		Reason: fmt.Sprintf("the disk hangs: %s has held writes up for %v. The broker comes back "+
-			"by itself when the disk does; check the volume and the kernel's log", dir, since.Round(time.Second))}
+			"by itself when the disk does; check the volume and the kernel's log", dir, units.Duration(since.Round(time.Second)))}
 }
 
 // StalledDisk returns the check for a disk whose probe write has been pending as long as on a hung disk, while
@@ -17,7 +19,7 @@ func HangingDisk(dir string, since time.Duration) Check {
 func StalledDisk(dir string, delay time.Duration) Check {
 	return Check{Name: "disk delay", OK: true, Damage: true,
 		Reason: fmt.Sprintf("a small write to %s has taken %s, while the device is busy with others. What this broker says "+
-			"of the cluster may be out of date; check the volume, and who else writes to it", dir, formatDelay(delay))}
+			"of the cluster may be out of date; check the volume, and who else writes to it", dir, units.Duration(delay))}
 }
 
 // FailedProbe warns that the disk probe has failed, so that disk latency is measured only while records are

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // LeaderImbalance warns that other brokers have led `ledByOthers` of the `preferred` partitions for which this
@@ -19,6 +20,6 @@ func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Durat
 		why = "auto.leader.rebalance.enable is false"
 	}
 	c.Reason = fmt.Sprintf("for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
-		lasted.Round(time.Minute), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
+		units.Duration(lasted.Round(time.Minute)), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
 	return c
 }

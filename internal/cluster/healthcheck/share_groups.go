@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -43,5 +44,5 @@ func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 // warning, because it does not make any restart unsafe.
 func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) Check {
 	return Check{Name: "queues", OK: true, Reason: fmt.Sprintf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
-		"%s (%s). %s", group, partitions, topic, since.Round(time.Second), s.What, s.Why, s.Fix)}
+		"%s (%s). %s", group, partitions, topic, units.Duration(since.Round(time.Second)), s.What, s.Why, s.Fix)}
 }

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -276,12 +277,12 @@ func (t *Transactions) coordinatorChecks() (list []Check) {
 	age := func(x *Transaction) int64 { return x.AgeMs }
 	if x, more := oldest(t.Unfinished, age, func(x *Transaction) bool { return x.InDoubt }); x != nil {
 		list = append(list, transactionProblem("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
-			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, roundedDuration(x.AgeMs),
+			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, units.Millis(x.AgeMs),
 			describeCommand(x.ID, x.Producer)))
 	}
 	if x, more := oldest(t.Unfinished, age, (*Transaction).IsStuck); x != nil {
 		list = append(list, transactionProblem("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
-			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, roundedDuration(x.EndingMs),
+			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, units.Millis(x.EndingMs),
 			describeMarkers(x.Outstanding),
 			describeCommand(x.ID, x.Producer)))
 	}
@@ -362,7 +363,7 @@ func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, mo
 
 func (o *OpenTransaction) describeBlocking() string {
 	return fmt.Sprintf(" has held readers of topic %s, partition %d at offset %d for %s", o.Topic, o.Partition, o.First,
-		roundedDuration(o.AgeMs))
+		units.Millis(o.AgeMs))
 }
 
 func describeMarkers(markers []Marker) string {
@@ -406,10 +407,6 @@ func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 		return shell.Holdfast(words, id)
 	}
 	return shell.Holdfast(words).With("--producer-id", int64(producer))
-}
-
-func roundedDuration(ms int64) time.Duration {
-	return (time.Duration(ms) * time.Millisecond).Round(time.Second)
 }
 
 // TxnTopicCreatable warns if __transaction_state, which does not exist yet, cannot be created for lack of brokers.

@@ -24,7 +24,7 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		"young":      {of: healthcheck.Transactions{Open: open("a", minute, "")}},
 		"committing": {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
 		"long": {healthcheck.Transactions{Open: open("my id", 3*minute, "")}, false,
-			"orders, partition 2 at offset 40 for 3m0s. Its producer or its timeout ends it, or `holdfast txn abort 'my id'`"},
+			"orders, partition 2 at offset 40 for 3m. Its producer or its timeout ends it, or `holdfast txn abort 'my id'`"},
 		"overdue": {healthcheck.Transactions{Open: open("a", 22*minute, "")}, true, "longer than any timeout: `holdfast txn describe a`"},
 		"old, with a renewed timeout": {
 			healthcheck.Transactions{Open: []healthcheck.OpenTransaction{{ID: "a", AgeMs: 50 * minute, Vouched: true}}},
@@ -37,7 +37,7 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 			{ID: "b", InDoubt: true, AgeMs: 1}}},
 			true, `"b" is in doubt (and 1 more`},
 		"late markers": {healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: minute, Outstanding: late}}},
-			true, "waited 1m0s for its marker in topic orders, partition 2 (the partition has no leader"},
+			true, "waited 1m for its marker in topic orders, partition 2 (the partition has no leader"},
 		"unloaded":   {healthcheck.Transactions{Unloaded: one}, true, "__transaction_state, partition 3: not loaded"},
 		"unwritable": {healthcheck.Transactions{Unwritable: one}, true, "cannot write"},
 		"full":       {healthcheck.Transactions{Full: one}, true, "no room"},

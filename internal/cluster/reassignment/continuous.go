@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -148,7 +149,7 @@ func (c *Continuous) Check(in Input, now time.Time) Decision {
 	c.history.observe(l, min(now.Sub(previous), 2*in.Continuous.checkInterval()))
 	if now.Sub(c.calmSince) < in.Continuous.observation() {
 		return Decision{Action: ActionObserve, Reason: fmt.Sprintf("the controller observes the cluster for %s before it moves anything",
-			max(in.Continuous.observation(), time.Second).Round(time.Second))}
+			units.Duration(max(in.Continuous.observation(), time.Second).Round(time.Second)))}
 	}
 	isMoving := countMoving(in.Image) > 0
 	if !isMoving && c.startedAt.Before(previous) { // The remaining choices are void.

@@ -7,10 +7,9 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
-	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -175,8 +174,8 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 	near := Finding{Level: Warning, Cause: NearRetention, What: "retention is about to delete records that " + name + " has not read",
 		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
 	if len(old) > 0 {
-		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, formatMillis(t.RetentionMs))
-		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", config.DurationValue(enough.ms))}, old
+		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, units.Millis(t.RetentionMs))
+		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", units.ExactMillis(enough.ms))}, old
 		list = append(list, near)
 	}
 	if len(large) > 0 {
@@ -188,7 +187,7 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--yes")
 		list = append(list, Finding{Level: Warning, Cause: BehindRetention, Partitions: expired, Commands: []string{seek.String()},
 			What:   name + " has missed records, and can skip those that are left when it starts",
-			Why:    counted(int(missed), "offset was", "offsets were") + " deleted before it came to them",
+			Why:    units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
 			Advice: "stop the group's consumers, and reset its offsets to the oldest record that is left"})
 	}
 	return list
@@ -200,13 +199,4 @@ func twice(limit int64) int64 {
 		return -1
 	}
 	return 2 * max(limit, 1)
-}
-
-// formatMillis formats a duration in milliseconds for messages, using days if it is a day or longer.
-func formatMillis(ms int64) string {
-	const day = int64(24 * time.Hour / time.Millisecond)
-	if ms >= day {
-		return strconv.FormatFloat(math.Round(10*float64(ms)/float64(day))/10, 'f', -1, 64) + " d"
-	}
-	return (time.Duration(ms) * time.Millisecond).String()
 }

@@ -3,6 +3,7 @@ package risk
 import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // protectionOf returns the protection of the topic's weakest partitions. A value that is not known does not count
@@ -38,7 +39,7 @@ func (a *assessment) floorFindings(t *Topic) []Finding {
 	if has.Replicas < replicas {
 		f.Commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", replicas).String(), awaitHealth}
 		if lacking := replicas - len(a.members.where(holdsPartitions)); lacking > 0 {
-			f.Advice = "start " + counted(lacking, "more broker", "more brokers")
+			f.Advice = "start " + units.Plural(lacking, "more broker")
 		}
 	}
 	if has.MinISR < a.floor.MinISR {

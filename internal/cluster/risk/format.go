@@ -51,13 +51,6 @@ func brokersAre(ids []kafka.BrokerID, state string) string {
 	return brokers(ids, "and") + " are " + state
 }
 
-func counted(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return strconv.Itoa(n) + " " + many
-}
-
 // PartitionsText formats partition numbers as in "partition 0" or "partitions 0, 3 and 4".
 func PartitionsText(list []kafka.PartitionIndex) string {
 	if len(list) == 1 {

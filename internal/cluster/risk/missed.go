@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -44,7 +45,7 @@ func missedFindings(t *Topic) (list []Finding) {
 			continue
 		}
 		f := Finding{Level: Warning, Cause: MissedRecords, What: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
-			Why: counted(int(m.Offsets), "offset was", "offsets were") + " not committed in time (" +
+			Why: units.PluralAs(m.Offsets, "offset was", "offsets were") + " not committed in time (" +
 				strings.Join(m.Causes, ", ") + ")",
 			Advice:   fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
 			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}}
@@ -113,5 +114,5 @@ func maxWaitFindings(t *Topic, readers []GroupPosition) []Finding {
 	return []Finding{{Level: Warning, Cause: NearRetention, Partitions: old, Advice: "get the group's consumers going",
 		What: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
 		Why: fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt,
-			formatMillis(t.Waiting.MaxMs))}}
+			units.Millis(t.Waiting.MaxMs))}}
 }

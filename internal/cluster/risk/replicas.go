@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -119,7 +120,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	factor := len(first.Replicas)
 	switch x.cause {
 	case FewReplicas:
-		f.Why = fmt.Sprintf("each record has only %s", counted(factor, "copy", "copies"))
+		f.Why = fmt.Sprintf("each record has only %s", units.Plural(factor, "copy"))
 		if factor > 1 {
 			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
 		}
@@ -177,7 +178,7 @@ func (a *assessment) addReplicasFix(t *Topic, x weakPartitions) (advice string, 
 			steps = append(steps, restart)
 		}
 		if lacking > len(down) {
-			steps = append(steps, "start "+counted(lacking-len(down), "more broker on another host", "more brokers on other hosts"))
+			steps = append(steps, "start "+units.PluralAs(lacking-len(down), "more broker on another host", "more brokers on other hosts"))
 		}
 		advice = strings.Join(steps, ", and ")
 	}

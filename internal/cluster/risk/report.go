@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -144,7 +145,7 @@ func (m Margin) StopText() string {
 	case 1:
 		return "The failure of one broker can stop writes"
 	}
-	return "Writes go on if any " + counted(m.ToStop-1, "broker stops", "brokers stop")
+	return "Writes go on if any " + units.PluralAs(m.ToStop-1, "broker stops", "brokers stop")
 }
 
 // TopicReport is the risk assessment of one topic.

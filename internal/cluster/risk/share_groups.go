@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -55,7 +56,7 @@ func shareGroupFindings(t *Topic) (list []Finding) {
 
 func (q *ShareGroup) noDeadLetterFinding(topic string) Finding {
 	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
-		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.Dropped), "record was", "records were")),
+		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", units.PluralAs(q.Dropped, "record was", "records were")),
 		Advice:   "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
 		Commands: []string{createDeadLetterCommand(topic), q.set(config.DeadLetterTopicKey, topic)}}
 }
@@ -95,7 +96,7 @@ func shareGroupAdvice(t *Topic) (list []Finding) {
 			list = append(list, Finding{Cause: NoBackoff, What: q.name() + " can use up the attempts of all its jobs in a short outage",
 				Why:      "a job that fails comes again at once",
 				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
-				Commands: []string{q.set(config.ShareBackoffKey, config.DurationValue(advisedBackoffMs))}})
+				Commands: []string{q.set(config.ShareBackoffKey, units.ExactMillis(advisedBackoffMs))}})
 		}
 	}
 	return list
@@ -104,7 +105,7 @@ func shareGroupAdvice(t *Topic) (list []Finding) {
 func (q *ShareGroup) deadLetterAdvice() (list []Finding) {
 	topic := strconv.QuoteToGraphic(q.DeadLetterTopic)
 	waiting := Finding{Cause: DeadLettersWait, What: q.name() + " has dead letters that were not resent",
-		Why:      fmt.Sprintf("%s left in topic %s", counted(int(q.UnsentLetters), "dead letter is", "dead letters are"), topic),
+		Why:      fmt.Sprintf("%s left in topic %s", units.PluralAs(q.UnsentLetters, "dead letter is", "dead letters are"), topic),
 		Advice:   "fix the cause of the failures, and resend the jobs before retention deletes them",
 		Commands: []string{shell.Holdfast("group resend", q.Group).With("--dry-run").String()}}
 	if q.LettersUnknown != "" {
@@ -117,7 +118,7 @@ func (q *ShareGroup) deadLetterAdvice() (list []Finding) {
 	if q.ExpiredLetters > 0 {
 		list = append(list, Finding{Cause: DeadLettersExpired, What: q.name() + " has dead letters that expired before they were resent",
 			Why: fmt.Sprintf("%s deleted from topic %s since the group began",
-				counted(int(q.ExpiredLetters), "such dead letter was", "such dead letters were"), topic),
+				units.PluralAs(q.ExpiredLetters, "such dead letter was", "such dead letters were"), topic),
 			Advice: "raise retention.ms of that topic, and act on the alert HoldfastQueueDeadLetters"})
 	}
 	return list
@@ -129,13 +130,13 @@ func (q *ShareGroup) expiredLocksFinding() Finding {
 		remedy = "ask for fewer records"
 	}
 	f := Finding{Cause: LocksExpire, What: q.name() + " has run jobs again, which used up attempts",
-		Why:    counted(int(q.ExpiredLocks), "lock has", "locks have") + " expired before the worker answered, since the group began",
+		Why:    units.PluralAs(q.ExpiredLocks, "lock has", "locks have") + " expired before the worker answered, since the group began",
 		Advice: "if that number still rises, have the workers " + remedy + ", or raise " + config.ShareLockKey}
 	if q.LockMs > 0 {
 		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
 	}
 	if q.LockMs > 0 && q.LockMs < maxLockMs {
-		f.Commands = []string{q.set(config.ShareLockKey, config.DurationValue(min(4*q.LockMs, maxLockMs)))}
+		f.Commands = []string{q.set(config.ShareLockKey, units.ExactMillis(min(4*q.LockMs, maxLockMs)))}
 	}
 	return f
 }

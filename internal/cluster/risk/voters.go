@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -57,7 +58,7 @@ func (a *assessment) assessVoters(noController bool) {
 		f.Cause, f.Why = VotersDown, rule+", and "+why
 		f.Advice, f.Commands = advice, []string{awaitHealth}
 	case len(voters) < enoughVoters:
-		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+counted(len(voters), "member votes", "members vote")
+		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+units.PluralAs(len(voters), "member votes", "members vote")
 		f.Advice, f.Commands = a.votersFix(voters)
 	default:
 		f.Cause, f.Why = VotersTogether, rule+", and too many of them fail together"

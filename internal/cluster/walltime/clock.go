@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -162,7 +163,8 @@ func (c *Clock) Warning() string {
 	if reached := c.floor.Load().lift(now, own); reached != now {
 		return fmt.Sprintf("the time that retention goes by is %v earlier than one that this broker has seen. For a day, new records are "+
 			"dated by the later time, and stay so much longer. Correct the clocks; if they are right now, stop this broker and "+
-			"delete holdfast.last-run in its data directory", (time.Duration(reached-now) * time.Millisecond).Round(time.Minute))
+			"delete holdfast.last-run in its data directory",
+			units.Duration((time.Duration(reached-now) * time.Millisecond).Round(time.Minute)))
 	}
 	off, side := time.Duration(kafka.Timestamp(own.UnixMilli())-now)*time.Millisecond, "ahead of"
 	if off < 0 {
@@ -172,7 +174,7 @@ func (c *Clock) Warning() string {
 		return ""
 	}
 	text := fmt.Sprintf("this broker's clock is %v %s the time that retention goes by, %s, which is that of broker %d",
-		off.Round(time.Second), side, time.UnixMilli(int64(now)).UTC().Format(time.RFC3339), a.Of)
+		units.Duration(off.Round(time.Second)), side, time.UnixMilli(int64(now)).UTC().Format(time.RFC3339), a.Of)
 	if r := c.Read(); r.Trusted < kafka.Timestamp(own.UnixMilli()) {
 		text += ". It was set forward, or the broker was stopped for over a day. If it is right, it counts a day after it was set, " +
 			"or an hour after a start"

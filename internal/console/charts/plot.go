@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 )
 
 // Unit says how the values of a Plot are formatted. plots.js knows the same names.
@@ -58,7 +59,7 @@ func (u Unit) Format(value float64) string {
 	case math.IsNaN(value):
 		return "–"
 	case u == BytesPerSecond:
-		return web.Bytes(int64(math.Ceil(value))) + "/s"
+		return units.Rate(int64(math.Ceil(value)))
 	case u == CountPerSecond && value > 0 && value < 1:
 		return fmt.Sprintf("%.2f/s", max(value, 0.01))
 	case u == CountPerSecond:

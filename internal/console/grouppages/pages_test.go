@@ -111,8 +111,8 @@ func noMembers(d fixture) {
 	}
 	d.topic("idle")
 	d.commit(group, "idle", 7)
-	list := d.shows("/groups?topic=idle", group+" Empty 0 idle 3 3 d no members")
-	page := d.shows(path, "The group has no members: nobody reads 3 records", "oldest unread record 3 d", "idle/0",
+	list := d.shows("/groups?topic=idle", group+" Empty 0 idle 3 3d no members")
+	page := d.shows(path, "The group has no members: nobody reads 3 records", "oldest unread record 3d", "idle/0",
 		"last hour Records 3")
 	if strings.Contains(list.Body+page.Body, "<script>x") || !strings.Contains(page.Body, "/topics/idle/records?partition=0&amp;offset=7") {
 		d.t.Errorf("%s\n%s", list.Body, page.Body)
@@ -128,9 +128,9 @@ func slowMembers(d fixture) {
 		d.topic(protocol)
 		d.commit(protocol, protocol, 2)
 		d.client(append(opts, kgo.ClientID("snail"), kgo.ConsumerGroup(protocol), kgo.ConsumeTopics(protocol), kgo.DisableAutoCommit())...)
-		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8 d behind", "Protocol "+protocol,
+		d.shows("/group?name="+protocol, "Slow member: snail at 127.0.0.1 is 8 records and 8d behind", "Protocol "+protocol,
 			"as throttled, raise its quota")
-		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 8 d slow member")
+		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 8d slow member")
 	}
 }
 
@@ -156,8 +156,8 @@ func expired(d fixture) {
 	trim.AddOffset("short", 0, 5, -1)
 	done, err := d.Admin.DeleteRecords(d.t.Context(), trim)
 	d.must(cmp.Or(err, done.Error()))
-	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "nobody reads 5 records", "oldest unread record 5 d")
-	d.shows("/groups?show=expired", "late Empty 0 short 9 5 d no members expired unread")
+	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "nobody reads 5 records", "oldest unread record 5d")
+	d.shows("/groups?show=expired", "late Empty 0 short 9 5d no members expired unread")
 }
 
 func noCommit(d fixture) {
@@ -173,7 +173,7 @@ func noCommit(d fixture) {
 	d.commit("half", "begun", 7)
 	d.client(kgo.ConsumerGroup("half"), kgo.ConsumeTopics("begun", "fresh"), kgo.DisableAutoCommit())
 	d.shows("/group?name=half", "Lag in records at least 3")
-	d.shows("/groups?q=half", "begun and 1 more at least 3 3 d")
+	d.shows("/groups?q=half", "begun and 1 more at least 3 3d")
 }
 
 func pages(d fixture) {
@@ -181,7 +181,7 @@ func pages(d fixture) {
 	for i := range console.PageSize + 1 {
 		d.commit(fmt.Sprintf("g%02d", i), "many", int64(min(console.PageSize-i, 10)))
 	}
-	d.shows("/groups?topic=many", "Why g50 Empty 0 many 10 10 d no members g49 Empty 0 many 9 9 d", "1–50 of 51", "All 51 Lagging 10")
+	d.shows("/groups?topic=many", "Why g50 Empty 0 many 10 10d no members g49 Empty 0 many 9 9d", "1–50 of 51", "All 51 Lagging 10")
 	d.shows("/groups?topic=many&page=2", "Why g40 Empty 0 many 0 – up to date 51–51")
 	d.shows("/groups?topic=many&sort=name", "Why g00")
 	d.shows("/groups?q=none+such", "No group matches")
@@ -234,7 +234,7 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.commit("partly", on[3], 1)
 	d.commit("none", on[3], 1)
 	d.Stop(2)
-	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6 d", "at least 3 at least 3 d", "none Empty 0 "+on[3]+" unknown unknown no answer")
+	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6d", "at least 3 at least 3d", "none Empty 0 "+on[3]+" unknown unknown no answer")
 	d.shows("/group?name=none", "Lag in records unknown", "expired unread unknown", "The lag of 1 partition is unknown")
 	d.shows("/group?name=partly", "Lag in records at least 3", "nobody reads at least 3 records")
 }

@@ -24,7 +24,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 		return err == nil
 	})
 	const page = "/group?name=workers"
-	d.shows(page, "nobody takes 10 records", "unfinished record 10 d", "none: records that fail are dropped", "Resend dead letters")
+	d.shows(page, "nobody takes 10 records", "unfinished record 10d", "none: records that fail are dropped", "Resend dead letters")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
 	// The third record is left in the client's buffer, because a poll that empties the buffer may start another

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -22,7 +23,7 @@ var templates embed.FS
 func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
-		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
+		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(units.Estimate(s), "about ") },
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 			"stateTone":    func(s mirrorstatus.State) string { return stateTones[s] },
 			"severityTone": func(s trouble.Severity) string { return severityTones[s] },

@@ -75,7 +75,7 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"move.bytes.per.second=1024", "broker.rack=" + hostile}},
 		pages.All()...)
 	b := c.Browser()
-	want(t, b.Await("/moves", "No reassignments"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30 min are replaced",
+	want(t, b.Await("/moves", "No reassignments"), http.StatusOK, "Broker 3 rack", "<img src=x", "down for 30m are replaced",
 		"!..")
 	create(t, c, "orders", 3)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -106,7 +106,7 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{Secure: true}, pages.All()...)
 	b := c.Login("admin")
-	want(t, b.Await("/deleted", "No deleted topic is kept"), http.StatusOK, "stays here for 1 d")
+	want(t, b.Await("/deleted", "No deleted topic is kept"), http.StatusOK, "stays here for 1d")
 	var ids []string
 	for range 2 {
 		made, err := c.Admin.CreateTopic(t.Context(), 2, 1, nil, "pay")

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/console/web"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -62,7 +62,7 @@ func showPoints(r *console.Request) error {
 	}
 	page := pointsPage{Reply: list, IsFirst: before == "", Here: bootstrapFlag(r)}
 	ago := func(at kafka.Timestamp) string {
-		return web.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
+		return units.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
 	}
 	for _, p := range slices.Backward(list.Points) {
 		page.Newest = append(page.Newest, rowOf(p, ago))

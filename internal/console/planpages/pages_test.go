@@ -139,7 +139,7 @@ func creation(d fixture) {
 	}
 	d.get(form+"?plan&topic=new&settings=retention.bytes%3D1GiB", "--set retention.bytes=1073741824")
 	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
-	shown := d.get(asked, "durability=page-cache is not safe", "single replica", "Partitions 2", "retention.ms 604800000 7 d",
+	shown := d.get(asked, "durability=page-cache is not safe", "single replica", "Partitions 2", "retention.ms 604800000 7d",
 		"holdfast topic create new -p 2 --set durability=page-cache")
 	d.want(d.b.Post(asked, nil), http.StatusConflict, grown)
 	if got := d.setting("new", "durability"); got != "" {
@@ -157,12 +157,12 @@ func retention(d fixture) {
 	const hour = form + "&key=retention.ms&plan=set&value=3600000"
 	d.topic("kept")
 	d.get(form, "retention.bytes")
-	d.get(form+"&key=retention.ms", "Now: 604800000 7 d")
+	d.get(form+"&key=retention.ms", "Now: 604800000 7d")
 	d.want(d.b.Get(form+"&key=nonsense"), http.StatusNotFound)
 	d.want(d.b.Get(form+"&key=retention.ms&plan=set&value=1y"), http.StatusUnprocessableEntity, "such as 7d")
-	d.get(form+"&key=retention.ms&plan=set&value=2d", "Afterwards 172800000 2 d", "--set retention.ms=172800000")
+	d.get(form+"&key=retention.ms&plan=set&value=2d", "Afterwards 172800000 2d", "--set retention.ms=172800000")
 	d.get(form+"&key=retention.ms&plan=set&value=-1", "no limit", "does not lower a retention limit")
-	shown := d.get(hour, "Records older than 1 h are permanently deleted", "No record is due yet")
+	shown := d.get(hour, "Records older than 1h are permanently deleted", "No record is due yet")
 
 	// Records become due for deletion, and then a group appears that has not read them. Each is a new kind of loss
 	// and needs a new confirmation.
@@ -442,7 +442,7 @@ func TestDeletion_APromisedUndeleteIsKeptOrNothingIsDeleted(t *testing.T) {
 	const form = "/change/delete-topic?topic=orders"
 	d := start(t, consoletest.Options{})
 	d.topic("orders", 0)
-	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1 day, holdfast topic undelete brings back")
+	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1d, holdfast topic undelete brings back")
 	if strings.Contains(shown.Text(), "permanently") || strings.Contains(shown.Text(), "cannot be undone") {
 		t.Errorf("it can be undone: %s", shown.Text())
 	}

@@ -3,8 +3,10 @@ package topicpages
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"holdfast/internal/console"
+	"holdfast/internal/platform/units"
 )
 
 // tone is the CSS class that colours a status label.
@@ -27,15 +29,12 @@ type statusLabel struct {
 // unknown is the value of an offset or size that no broker has reported.
 const unknown = -1
 
-// delayText formats a latency as, for example, "0.4 ms" or "12.0 s". It returns "" for 0.
+// delayText formats a latency, or returns "" if it has not been measured.
 func delayText(seconds float64) string {
-	switch {
-	case seconds == 0:
+	if seconds == 0 {
 		return ""
-	case seconds < 1:
-		return fmt.Sprintf("%.1f ms", 1000*seconds)
 	}
-	return fmt.Sprintf("%.1f s", seconds)
+	return units.Duration(time.Duration(seconds * float64(time.Second)).Round(time.Microsecond))
 }
 
 // brokersText formats broker ids as "broker 1" or "brokers 1, 2 and 3".

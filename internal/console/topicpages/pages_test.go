@@ -97,7 +97,7 @@ func TestOneBroker(t *testing.T) {
 		t.Error("a client id has become markup")
 	}
 	shows(t, c, b, "/topics/table/partitions/0", "High watermark 3", "a box is 1 record", "In sync (min. 1) 1 of 1")
-	shows(t, c, b, "/topics/table/settings", "90000 1 min 30 s this topic", "retention.ms", "!segment.jitter.ms")
+	shows(t, c, b, "/topics/table/settings", "90000 1m30s this topic", "retention.ms", "!segment.jitter.ms")
 	shows(t, c, b, "/topics/table/settings?q=jitter", "segment.jitter.ms", "!retention.ms")
 	shows(t, c, b, "/topics/table/compaction", "below offset 0", "none yet")
 	shows(t, c, b, "/topics/many-00/compaction", "not compacted")

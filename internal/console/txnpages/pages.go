@@ -29,8 +29,8 @@ func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
 		Style:     ".txn-advice { white-space: pre-wrap; overflow-wrap: anywhere; margin: 0; }\n",
-		Funcs: template.FuncMap{"spell": txns.FormatMillis, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
-			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.FormatMillis(int64(t.TimeoutMs)) }},
+		Funcs: template.FuncMap{"spell": txns.MillisOrDash, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
+			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.MillisOrDash(int64(t.TimeoutMs)) }},
 		Nav:    []console.Link{{Title: "Transactions", URL: listURL}},
 		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": showTransaction},
 	}

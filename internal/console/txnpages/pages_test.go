@@ -68,7 +68,7 @@ func TestPages_ShowWhatHoldsReadersBack_ToThoseWhoMaySeeIt(t *testing.T) {
 	}
 	b := c.Login("admin")
 	list := b.Get("/transactions")
-	want(t, list, "Unfinished 1", "<img src=x", "Ongoing", "10m0s pay-0", "!CompleteCommit")
+	want(t, list, "Unfinished 1", "<img src=x", "Ongoing", "10m pay-0", "!CompleteCommit")
 	if !strings.Contains(strings.ReplaceAll(list.Body, "&#43;", "+"), "/transaction?id="+url.QueryEscape(hostile)) {
 		t.Errorf("no link leads to it: %s", list.Body)
 	}

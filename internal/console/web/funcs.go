@@ -11,20 +11,20 @@ import (
 	"unicode/utf8"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // Funcs returns the functions available to every template. Their numeric arguments may be of any numeric type.
 func Funcs() template.FuncMap {
 	return template.FuncMap{
 		"count":    func(n any) string { return Count(toInt64(n)) },
-		"bytes":    func(n any) string { return Bytes(toInt64(n)) },
-		"plural":   func(n any, noun string) string { return Plural(toInt64(n), noun) },
+		"bytes":    func(n any) string { return units.Size(toInt64(n)) },
+		"plural":   func(n any, noun string) string { return Count(toInt64(n)) + " " + units.Noun(toInt64(n), noun) },
 		"percent":  func(part, all any) float64 { return percent(toFloat64(part), toFloat64(all)) },
 		"text":     func(name any) string { return shell.Visible(fmt.Sprint(name)) },
 		"sentence": Sentence,
 		"prose":    prose,
-		"duration": Duration,
-		"inWords":  inWords,
+		"duration": units.Duration,
 		"when":     when,
 		"bar":      bar,
 		"icon":     icon,
@@ -55,53 +55,6 @@ func Count(n int64) string {
 		text = text[:at] + "," + text[at:]
 	}
 	return text
-}
-
-// Plural formats a count with its noun, such as "1 topic" or "3 topics".
-func Plural(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	if stem, ok := strings.CutSuffix(noun, "y"); ok && !strings.HasSuffix(stem, "e") && !strings.HasSuffix(stem, "a") {
-		return Count(n) + " " + stem + "ies"
-	}
-	return Count(n) + " " + noun + "s"
-}
-
-// Bytes formats a size in binary units; for example, 1536 becomes "1.5 KiB".
-func Bytes(n int64) string {
-	if n < 1024 {
-		return Count(n) + " B"
-	}
-	size, unit := float64(n)/1024, 0
-	for ; size >= 1024; unit++ {
-		size /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", size, "KMGTPE"[unit])
-}
-
-// Duration formats a duration with at most its two largest units, such as "3 min 20 s".
-func Duration(d time.Duration) string {
-	const day = 24 * time.Hour
-	two := func(large time.Duration, name string, small time.Duration, lesser string) string {
-		if rest := d % large / small; rest > 0 {
-			return fmt.Sprintf("%d %s %d %s", d/large, name, rest, lesser)
-		}
-		return fmt.Sprintf("%d %s", d/large, name)
-	}
-	switch {
-	case d >= day:
-		return two(day, "d", time.Hour, "h")
-	case d >= time.Hour:
-		return two(time.Hour, "h", time.Minute, "min")
-	case d >= time.Minute:
-		return two(time.Minute, "min", time.Second, "s")
-	case d >= 10*time.Second:
-		return fmt.Sprintf("%d s", d/time.Second)
-	case d >= time.Second:
-		return fmt.Sprintf("%g s", d.Truncate(100*time.Millisecond).Seconds())
-	}
-	return fmt.Sprintf("%d ms", d.Milliseconds())
 }
 
 // Sentence formats a message as a sentence: it capitalises the first word, adds a full stop, and escapes invisible
@@ -183,19 +136,4 @@ var icons = map[string]string{
 
 func icon(name string) template.HTML {
 	return template.HTML(`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="` + icons[name] + `"/></svg>`)
-}
-
-// inWords is like Duration but spells out the units, such as "1 day 2 hours".
-func inWords(d time.Duration) string {
-	units := map[string]string{"d": "day", "h": "hour", "min": "minute", "s": "second"}
-	words := strings.Fields(Duration(d))
-	for i := 1; i < len(words); i += 2 {
-		if unit, ok := units[words[i]]; ok {
-			words[i] = unit
-			if words[i-1] != "1" {
-				words[i] += "s"
-			}
-		}
-	}
-	return strings.Join(words, " ")
 }

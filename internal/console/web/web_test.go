@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestAssets_AreSmallAndLoadNothingFromOutside(t *testing.T) {
@@ -36,9 +35,6 @@ func TestAssets_AreSmallAndLoadNothingFromOutside(t *testing.T) {
 func TestFuncs(t *testing.T) {
 	for _, c := range [][2]string{
 		{Count(0), "0"}, {Count(-123456), "-123,456"}, {Count(1234567), "1,234,567"},
-		{Plural(1, "topic"), "1 topic"}, {Plural(2, "copy"), "2 copies"}, {Plural(0, "key"), "0 keys"},
-		{Bytes(1023), "1,023 B"}, {Bytes(1536), "1.5 KiB"}, {Bytes(1<<63 - 1), "8.0 EiB"},
-		{Duration(1250 * time.Millisecond), "1.2 s"}, {Duration(200 * time.Second), "3 min 20 s"}, {Duration(48 * time.Hour), "2 d"},
 		{Sentence("retention.ms is low"), "retention.ms is low."}, {Sentence("it ends."), "It ends."}, {Sentence(" "), ""},
 		{string(prose("run `a <b>` or ` <i>")), "Run <code>a &lt;b&gt;</code> or ` &lt;i&gt;."},
 	} {

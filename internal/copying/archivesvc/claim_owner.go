@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -41,10 +42,10 @@ func (s *Service) judgeOwner(ctx context.Context, a archivestore.Archive, roll a
 		return false, ""
 	case newest.Finished > since:
 		return true, fmt.Sprintf("the archive's owner still makes points: it made point %s %s ago, after %s. The owner counts as gone "+
-			"when its newest point is %s old", id, age.Round(time.Second), event, limit)
+			"when its newest point is %s old", id, units.Duration(age.Round(time.Second)), event, units.Duration(limit))
 	}
 	return false, fmt.Sprintf("the newest point is only %s old, so the former owner may be running. Make sure that it is gone",
-		age.Round(time.Second))
+		units.Duration(age.Round(time.Second)))
 }
 
 // replacingSince returns the time since which this cluster stands in for the owner of the archive `id`, and names the

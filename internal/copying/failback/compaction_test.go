@@ -247,9 +247,9 @@ func TestSurvey_SkipsAHoleOnlyIfTombstonesAreKnownToBeKept(t *testing.T) {
 }
 
 func TestDeadlines_NameTheSettingsThatEndAFailback(t *testing.T) {
-	for policy, want := range map[string][]string{"delete": {"retention.ms (7 days) removes"}, "": nil,
-		"compact":        {"delete.retention.ms (24 hours) removes a tombstone"},
-		"compact,delete": {"retention.ms (7 days) removes", "delete.retention.ms (24 hours) removes a tombstone"}} {
+	for policy, want := range map[string][]string{"delete": {"retention.ms (7d) removes"}, "": nil,
+		"compact":        {"delete.retention.ms (1d) removes a tombstone"},
+		"compact,delete": {"retention.ms (7d) removes", "delete.retention.ms (1d) removes a tombstone"}} {
 		got := failback.Deadlines(map[string]string{"cleanup.policy": policy, "retention.ms": "604800000", "retention.bytes": "-1",
 			"delete.retention.ms": "86400000"})
 		if !slices.EqualFunc(got, want, strings.HasPrefix) {

@@ -1,13 +1,13 @@
 package failback
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -118,7 +118,7 @@ func (l Limits) Check(t RecordStats, now kafka.Timestamp) (list []*mirrorsource.
 	}
 	if age := int64(now) - t.oldest.value; t.oldest.isSet && l.RetentionMs != math.MaxInt64 &&
 		age > l.RetentionMs-min(l.RetentionMs/10, readMargin.Milliseconds()) {
-		refuse(Expires, "offset %d is %s old, and retention.ms at the source is %d", t.oldest.at, spanText(age), l.RetentionMs)
+		refuse(Expires, "offset %d is %s old, and retention.ms at the source is %d", t.oldest.at, units.Millis(age), l.RetentionMs)
 	}
 	if t.Bytes > l.RetentionBytes {
 		refuse(Expires, "the records have %d bytes, and retention.bytes at the source is %d", t.Bytes, l.RetentionBytes)
@@ -130,10 +130,11 @@ func (l Limits) Check(t RecordStats, now kafka.Timestamp) (list []*mirrorsource.
 		refuse(Unfit, "the source would replace the timestamps; set message.timestamp.type=CreateTime there until the records are back")
 	}
 	if age := int64(now) - t.oldestDue.value; t.oldestDue.isSet && age > l.BeforeMs {
-		refuse(Unfit, "offset %d is %s old; raise message.timestamp.before.max.ms at the source", t.oldestDue.at, spanText(age))
+		refuse(Unfit, "offset %d is %s old; raise message.timestamp.before.max.ms at the source", t.oldestDue.at, units.Millis(age))
 	}
 	if lead := t.newestDue.value - int64(now); t.newestDue.isSet && lead > l.AfterMs {
-		refuse(Unfit, "offset %d is %s in the future; raise message.timestamp.after.max.ms at the source", t.newestDue.at, spanText(lead))
+		refuse(Unfit, "offset %d is %s in the future; raise message.timestamp.after.max.ms at the source",
+			t.newestDue.at, units.Millis(lead))
 	}
 	if t.largest.value > l.BatchBytes {
 		refuse(Unfit, "offset %d needs a batch of %d bytes; raise max.message.bytes at the source, and segment.bytes if that is lower",
@@ -143,12 +144,4 @@ func (l Limits) Check(t RecordStats, now kafka.Timestamp) (list []*mirrorsource.
 		refuse(Unfit, "offset %d has no key; take compact out of cleanup.policy at the source", t.keyless.at)
 	}
 	return list
-}
-
-func spanText(ms int64) string {
-	const day = 24 * 60 * 60 * 1000
-	if ms > 3*day {
-		return fmt.Sprintf("%d days", ms/day)
-	}
-	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -23,7 +24,7 @@ func Deadlines(settings map[string]string) (texts []string) {
 	policy, isSet := settings["cleanup.policy"]
 	if !isSet || strings.Contains(policy, "delete") {
 		var limits []string
-		if text, applies := limit("retention.ms", durationText); applies {
+		if text, applies := limit("retention.ms", units.Millis); applies {
 			limits = append(limits, text)
 		}
 		if text, applies := limit("retention.bytes", func(n int64) string { return fmt.Sprint(n) }); applies {
@@ -33,18 +34,10 @@ func Deadlines(settings map[string]string) (texts []string) {
 			texts = append(texts, strings.Join(limits, " or ")+" removes a record that was written here")
 		}
 	}
-	if text, applies := limit("delete.retention.ms", durationText); applies && strings.Contains(policy, "compact") {
+	if text, applies := limit("delete.retention.ms", units.Millis); applies && strings.Contains(policy, "compact") {
 		texts = append(texts, text+" removes a tombstone or transaction marker that was written here")
 	}
 	return texts
-}
-
-func durationText(ms int64) string {
-	const hour = 60 * 60 * 1000
-	if ms%hour == 0 && ms > hour && ms <= 72*hour {
-		return fmt.Sprintf("%d hours", ms/hour)
-	}
-	return spanText(ms)
 }
 
 // WhyEnded returns why the local log of a partition no longer allows a failback, or "" if the log still does.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -81,7 +83,7 @@ func (p *Pacer) Blocker() string {
 		return "the leader cannot use the store"
 	}
 	if waited := s.At.Sub(p.waitingSince); !p.waitingSince.IsZero() && waited > p.patience {
-		return fmt.Sprintf("nothing was evicted for %v", waited.Round(time.Second))
+		return fmt.Sprintf("nothing was evicted for %v", units.Duration(waited.Round(time.Second)))
 	}
 	return ""
 }

@@ -18,6 +18,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -207,7 +208,8 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 	case p.Withheld > 0 && p.SourceEnd >= end:
 		return mirrorsource.Errorf(mirrorsource.Failed, "the source sends no records from offset %d on", p.End), false
 	case p.Blocked > 0:
-		return mirrorsource.Errorf(mirrorsource.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)),
+		return mirrorsource.Errorf(mirrorsource.Failed, "a transaction at the source has been open for %s",
+				units.Duration(p.Blocked.Round(time.Second))),
 			false
 	}
 	hasShrunk := p.SourceEnd != kafka.NoOffset && p.SourceEnd < end

@@ -10,13 +10,14 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/quota"
 )
 
 // AmountText formats a quota value for display. Byte rates get a unit, such as "1.0 MiB/s".
 func AmountText(key string, v float64) string {
 	if k, _ := quota.KindOf(key); (k == quota.ProducedBytes || k == quota.ConsumedBytes) && v < 1<<62 {
-		return display.BytesText(int64(v)) + "/s"
+		return units.Rate(int64(v))
 	}
 	return strconv.FormatFloat(v, 'g', -1, 64)
 }

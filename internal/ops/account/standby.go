@@ -1,11 +1,10 @@
 package account
 
 import (
-	"time"
-
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -92,7 +91,7 @@ func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) copyRange
 	case link.Window == mirrorcall.Never:
 		s.note("the replication lag (RPO) of link %s is not known", link.Name)
 	default:
-		s.note("the replication lag (RPO) of link %s is %s", link.Name, link.Window.Round(time.Millisecond))
+		s.note("the replication lag (RPO) of link %s is %s", link.Name, units.DurationRoundedUp(link.Window))
 	}
 	h := copyRanges{spans: map[int32]span{}, unknown: map[int32]bool{}, hasHoles: len(m.Losses) > 0}
 	for _, p := range m.Partitions {

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -21,7 +22,7 @@ const (
 // by then.
 const behindMax = 24 * time.Hour
 
-var units = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "points", archivecall.OrphanedObjects: "uploads"}
+var itemNames = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "points", archivecall.OrphanedObjects: "uploads"}
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
@@ -44,10 +45,11 @@ func deletionFindings(s archivecall.Status) (all []Finding) {
 
 func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding {
 	if d.Error == nil {
-		unit := cmp.Or(units[d.Kind], "partitions")
+		unit := cmp.Or(itemNames[d.Kind], "partitions")
 		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
-			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Kind, ageText(d.Behind), unit, d.Left),
-			Fix:  "It goes on by itself, and points are made meanwhile."}
+			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d",
+				w.Broker, d.Kind, units.Duration(d.Behind), unit, d.Left),
+			Fix: "It goes on by itself, and points are made meanwhile."}
 	}
 	fix := Fix(d.Error.Cause)
 	if d.Error.Cause == objects.Denied {

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -114,9 +114,9 @@ func backupFindings(s archivecall.Status) []Finding {
 
 func pointFindings(s archivecall.Status) (all []Finding) {
 	if age := s.Exposure(); age > s.AgeMax() {
-		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", ageText(age))
+		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", units.Duration(age))
 		if s.CompleteAge == archivecall.Never {
-			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", ageText(age))
+			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", units.Duration(age))
 		}
 		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Fix: "`holdfast archive status` shows what the next one waits for."})
@@ -147,7 +147,7 @@ func pointFindings(s archivecall.Status) (all []Finding) {
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
 		t := Finding{Severity: trouble.Passing, Cause: archivecall.Retriable,
-			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))}
+			Text: fmt.Sprintf("the next point has waited %s for %s", units.Duration(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
 	return all
@@ -246,12 +246,4 @@ func partitionsText(notes []archivecall.PartitionError, count int) string {
 		more = fmt.Sprintf(" and %d more", count-1)
 	}
 	return fmt.Sprintf("%s-%d%s: %s", n.Topic, n.Partition, more, n.Text)
-}
-
-// ageText formats a duration for users, such as 45s, 12m or 3h5m.
-func ageText(d time.Duration) string {
-	if d < 5*time.Minute {
-		return d.Round(time.Second).String()
-	}
-	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
 }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -42,17 +43,17 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Text: text, Fix: "The pauses end with the restore."})
 	}
 	if age := s.VerifiedExposure(); age > s.VerifiedAgeMax() && r.Unread > 0 {
-		text := fmt.Sprintf("the newest verified restore point began %s ago", ageText(age))
+		text := fmt.Sprintf("the newest verified restore point began %s ago", units.Duration(age))
 		if r.Verified == "" {
 			text = "no restore point is verified"
 		}
 		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: unreadFix,
-			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
+			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, units.PluralAs(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if isOverdue {
 		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Fix: scrubFix,
-			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ScrubAge))})
+			Text: fmt.Sprintf("some objects of the archive have not been read for %s", units.Duration(r.ScrubAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {
 		why := w.ReadError
@@ -80,7 +81,7 @@ func damageFinding(r *archivecall.ReadBackStatus) Finding {
 	text := "more objects of the archive were damaged than can be named, so no point counts as verified until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:
-		text = fmt.Sprintf("%s not restore whole: %s", plural(r.DamagedPoints, "restore point does", "restore points do"),
+		text = fmt.Sprintf("%s not restore whole: %s", units.PluralAs(r.DamagedPoints, "restore point does", "restore points do"),
 			DamageText(r.Damage, r.DamageCount))
 	case r.DamageCount > 0:
 		text = "the archive is damaged: " + DamageText(r.Damage, r.DamageCount)
@@ -94,13 +95,6 @@ func damageFinding(r *archivecall.ReadBackStatus) Finding {
 			"store's disks."}
 }
 
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprint(n, " ", many)
-}
-
 // DamageText describes the first damaged object in `notes`, and says how many more of the `count` damaged objects
 // there are.
 func DamageText(notes []archivecall.PartitionError, count int) string {
@@ -109,7 +103,7 @@ func DamageText(notes []archivecall.PartitionError, count int) string {
 		text = fmt.Sprintf("in %s-%d, %s", notes[0].Topic, notes[0].Partition, text)
 	}
 	if count > 1 {
-		text += fmt.Sprintf(" (and %s)", plural(count-1, "more object", "more objects"))
+		text += fmt.Sprintf(" (and %s)", units.Plural(count-1, "more object"))
 	}
 	return text
 }
@@ -121,7 +115,7 @@ func StateText(h archive.Head, proof *archivecall.PointHealth) string {
 	case proof != nil && proof.Verdict == archivecall.VerdictExpired:
 		return "expired"
 	case proof != nil && proof.Verdict == archivecall.VerdictDamaged:
-		return "damaged: " + plural(proof.DamageCount, "object", "objects")
+		return "damaged: " + units.Plural(proof.DamageCount, "object")
 	case proof != nil && proof.Verdict == archivecall.VerdictSuspect:
 		return "may be damaged"
 	case h.IsComplete():
@@ -129,7 +123,7 @@ func StateText(h archive.Head, proof *archivecall.PointHealth) string {
 	case h.Incomplete == 0:
 		return "incomplete: groups"
 	}
-	return "incomplete: " + plural(h.Incomplete, "partition", "partitions")
+	return "incomplete: " + units.Plural(h.Incomplete, "partition")
 }
 
 // ReadText says how much of a restore point was read back, and when. `ago` formats a time as an age, such as 5m.

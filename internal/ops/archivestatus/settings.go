@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -22,7 +23,7 @@ func SettingsFinding(interval, history time.Duration) (_ Finding, is bool) {
 	}
 	return Finding{Severity: trouble.Warning, Cause: TooManyPoints,
 		Text: fmt.Sprintf("archive.history.ms and archive.interval.ms need %d restore points, and %d can be kept: beyond those, one is "+
-			"made only every %s", needed, archivecall.PointsKept, ageText(archivecall.EffectiveInterval(needed, interval, history))),
+			"made only every %s", needed, archivecall.PointsKept, units.Duration(archivecall.EffectiveInterval(needed, interval, history))),
 		Fix: fmt.Sprintf("Raise archive.interval.ms to %d, or lower archive.history.ms to %d.",
 			(history.Milliseconds()+archivecall.PointsKept-1)/archivecall.PointsKept, interval.Milliseconds()*archivecall.PointsKept)}, true
 }

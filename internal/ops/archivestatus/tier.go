@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -88,7 +89,7 @@ func backlogFindings(s archivecall.Status) (all []Finding) {
 		if b.Tier != nil && b.Tier.BacklogGrowsFor > 0 {
 			all = append(all, Finding{Severity: trouble.Warning, Cause: BacklogGrows,
 				Text: fmt.Sprintf("broker %d: uploads keep falling behind; their backlog has grown for %s", b.Broker,
-					ageText(b.Tier.BacklogGrowsFor)),
+					units.Duration(b.Tier.BacklogGrowsFor)),
 				Fix: fmt.Sprintf(fix, uploadRateKey)})
 		}
 		if b.UploadLimit > 0 {
@@ -98,7 +99,7 @@ func backlogFindings(s archivecall.Status) (all []Finding) {
 	// A read-back that keeps up finishes each restore point before the next one is due to be read.
 	if r := s.Reading; s.IsTiered && r != nil && r.Waited > s.Interval+r.Settle+archivecall.FailureGrace {
 		all = append(all, Finding{Severity: trouble.Warning, Cause: BacklogGrows,
-			Text: "the read-back has fallen behind, and delays eviction by " + ageText(r.Waited),
+			Text: "the read-back has fallen behind, and delays eviction by " + units.Duration(r.Waited),
 			Fix:  fmt.Sprintf(fix, "archive.read.bytes.per.second and archive.read.requests.per.second")})
 	}
 	return all
@@ -118,11 +119,11 @@ func uploadLimitFinding(s archivecall.Status, b archivecall.BrokerStatus) Findin
 func stuckFinding(b archivecall.BrokerStatus) Finding {
 	w := b.Tier
 	f := Finding{Severity: trouble.Warning, Cause: EvictionStuck,
-		Text: fmt.Sprintf("broker %d: eviction has been stuck for %s in %s", b.Broker, ageText(w.StuckFor),
+		Text: fmt.Sprintf("broker %d: eviction has been stuck for %s in %s", b.Broker, units.Duration(w.StuckFor),
 			partitionsText(w.Stuck, w.StuckCount)),
 		Fix: "No record is lost, but a full disk refuses writes. Check the rate limits, and try the store with `holdfast archive check`."}
 	if w.FullIn > 0 {
-		f.Text += "; at the present rate, the broker's disk is full in " + longText(w.FullIn)
+		f.Text += "; at the present rate, the broker's disk is full in " + units.Duration(w.FullIn)
 	}
 	if w.FullIn > 0 && w.FullIn < fullSoon {
 		f.Severity = trouble.Problem
@@ -133,20 +134,12 @@ func stuckFinding(b archivecall.BrokerStatus) Finding {
 // scrubFinding suggests an interval with a quarter to spare, because the scrub pauses while new restore points are read back.
 func scrubFinding(needed, interval time.Duration) Finding {
 	f := Finding{Severity: trouble.Passing, Cause: ScrubTooSlow,
-		Text: fmt.Sprintf("a scrub of the tiered topics takes at least %s, but archive.scrub.interval.ms is %s", longText(needed),
-			longText(interval)),
+		Text: fmt.Sprintf("a scrub of the tiered topics takes at least %s, but archive.scrub.interval.ms is %s", units.Duration(needed),
+			units.Duration(interval)),
 		Fix: "Raise archive.read.bytes.per.second and archive.read.requests.per.second, or add brokers."}
 	if keeps := (needed + needed/4).Truncate(time.Hour) + time.Hour; keeps <= 365*24*time.Hour {
 		f.Fix += fmt.Sprintf(" With the present limits, the cluster can keep `holdfast cluster config set archive.scrub.interval.ms=%dh`.",
 			int64(keeps/time.Hour))
 	}
 	return f
-}
-
-// longText formats a duration that may be many days.
-func longText(d time.Duration) string {
-	if d < 48*time.Hour {
-		return ageText(d)
-	}
-	return fmt.Sprintf("%.0f days", d.Hours()/24)
 }

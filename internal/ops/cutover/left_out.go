@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/platform/units"
 )
 
 // omissions returns an obstacle for each item that the standby's last sync round did not copy completely.
@@ -19,7 +20,8 @@ func (s promotionScope) omissions() (list []Obstacle) {
 	stored := map[string]bool{}
 	for _, o := range s.status.Omitted {
 		stored[o.Resource()] = true
-		list = append(list, obstacle(o.Cause, o.Resource(), "no complete copy for %s: %s", o.For.Round(time.Second), o.Text))
+		list = append(list, obstacle(o.Cause, o.Resource(), "no complete copy for %s: %s",
+			units.Duration(o.For.Round(time.Second)), o.Text))
 	}
 	var watched []mirrorcall.Note
 	if s.status.Controller != nil && s.status.Listed > 0 {

@@ -93,20 +93,3 @@ func Joined(list []int32, separator string) string {
 
 // SomeShown is how many items, such as partitions or names, a shortened list shows.
 const SomeShown = 8
-
-// RateText formats bytes per second, such as "1.5 MiB/s".
-func RateText(n int64) string { return BytesText(n) + "/s" }
-
-func BytesText(n int64) string {
-	const step = 1024
-	if n < step {
-		return fmt.Sprintf("%d B", n)
-	}
-	f, units := float64(n), []string{"KiB", "MiB", "GiB", "TiB", "PiB"}
-	i := -1
-	for f >= step-0.05 && i+1 < len(units) { // 1023.95 and above would be printed as 1024.0.
-		f /= step
-		i++
-	}
-	return fmt.Sprintf("%.1f %s", f, units[i])
-}

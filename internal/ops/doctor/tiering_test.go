@@ -22,8 +22,8 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 	}{
 		{archivecall.TierWork{WaitingBytes: 9, FullIn: time.Hour, Fill: 0.79}, 7 * day, "", "", ""},
 		{archivecall.TierWork{Stuck: in, StuckCount: 3, StuckFor: time.Hour, FullIn: 3 * day}, 0, "warning", "tier-eviction-stuck",
-			"stuck for 1h0m in orders-2 and 2 more: why; at the present rate, the broker's disk is full in 3 days"},
-		{archivecall.TierWork{Stuck: in, StuckCount: 1, FullIn: time.Hour}, 0, "problem", "tier-eviction-stuck", "full in 1h0m"},
+			"stuck for 1h in orders-2 and 2 more: why; at the present rate, the broker's disk is full in 3d"},
+		{archivecall.TierWork{Stuck: in, StuckCount: 1, FullIn: time.Hour}, 0, "problem", "tier-eviction-stuck", "full in 1h"},
 		{archivecall.TierWork{FailedReads: in, FailedReadCount: 1}, 0, "problem", "tier-unreadable", "get errors in orders-2: why"},
 		{archivecall.TierWork{RetentionWaits: in, RetentionWaitCount: 1}, 0, "warning", "tier-retention-stuck", "stuck in orders-2: why"},
 		{archivecall.TierWork{Fill: 0.8, Fullest: "orders-2"}, 0, "warning", "tier-near-limit", "orders-2 has used 80%"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
 )
@@ -131,7 +132,7 @@ func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
 		if p.Delivery == drop.Transactional {
 			steps = []string{transactionsAreRepeated}
 		}
-		add(UnknownOutcome, "brokers have rejected "+counted(p.Unknown, "send")+", and cannot tell whether the records were stored "+
+		add(UnknownOutcome, "brokers have rejected "+units.Plural(p.Unknown, "send")+", and cannot tell whether the records were stored "+
 			"later; a record counts once for each attempt", steps...)
 	}
 	for _, t := range p.Throttled {
@@ -148,10 +149,7 @@ func sentences(steps ...string) string { return strings.Join(steps, ". ") + "." 
 // ThrottleTime formats the time for which a quota has delayed a client, such as "1m5s" or "250ms".
 func ThrottleTime(t drop.Throttling) string {
 	d := time.Duration(t.Seconds * float64(time.Second))
-	if d < time.Second {
-		return max(d.Round(time.Millisecond), time.Millisecond).String()
-	}
-	return d.Round(time.Second).String()
+	return units.Duration(max(d.Round(time.Millisecond), time.Millisecond))
 }
 
 // Amount formats a count of producer errors with its unit, such as "1 record lost" or "3 sends refused in transactions".
@@ -160,16 +158,9 @@ func Amount(kind drop.Kind, inTransaction bool, n int64) string {
 	if kind.CountsRecords() {
 		unit = "record"
 	}
-	text := counted(n, unit) + " " + kind.Words()
+	text := units.Plural(n, unit) + " " + kind.Words()
 	if inTransaction {
 		text += " in transactions"
 	}
 	return text
-}
-
-func counted(n int64, unit string) string {
-	if n == 1 {
-		return "1 " + unit
-	}
-	return fmt.Sprintf("%d %ss", n, unit)
 }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -135,7 +136,7 @@ func tombstoneFindings(s mirrorcall.Status) (found []finding) {
 			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, resource: t.Name,
 				predicate: "deleted keys may still be here",
 				detail: fmt.Sprintf("the replication lag (RPO) has reached %s, and delete.retention.ms is "+
-					"less or unknown", rounded(window))})
+					"less or unknown", units.Duration(window))})
 		}
 	}
 	return found

@@ -138,7 +138,7 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 		partitions[i].Partition = kafka.PartitionIndex(i)
 	}
 	troubles := Summarize(statusOf(partitions, partitions)).Problems
-	const want = "t0-0, t0-1, t0-2, t0-3 and 996 more: paused (unreachable): nobody answers; nothing was copied for 1h0m0s"
+	const want = "t0-0, t0-1, t0-2, t0-3 and 996 more: paused (unreachable): nobody answers; nothing was copied for 1h"
 	if len(troubles) != 1 || troubles[0].Text != want || !slices.Equal(troubles[0].Topics, []string{"t0", "t1"}) {
 		t.Errorf("%+v", troubles)
 	}

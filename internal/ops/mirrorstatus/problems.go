@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 )
 
 // These causes are not reported by any broker. This package derives them from a link's status.
@@ -91,8 +92,6 @@ func joinFirst(places []string) string {
 
 func resourceOf(n mirrorcall.Note) string { return n.Resource() }
 
-func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
-
 func severityAfter(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
 
 func partitionFindings(s mirrorcall.Status) (found []finding) {
@@ -117,16 +116,16 @@ func partitionFinding(p mirrorcall.Progress) finding {
 		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
 	case p.Withheld >= mirrorcall.GracePeriod:
 		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
-			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
+			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", units.Duration(p.Withheld), p.SourceEnd, p.End)}
 	case state == Checking && p.Problem == nil:
 		return finding{severity: severityAfter(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
-			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
+			detail: fmt.Sprintf("nothing was copied for %s", units.Duration(p.Stopped.Round(time.Second)))}
 	case state == Paused, state == Checking:
 		return finding{severity: severityAfter(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
-			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
+			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, units.Duration(p.Stopped.Round(time.Second)))}
 	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
 		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
-			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, rounded(p.Blocked))}
+			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, units.Duration(p.Blocked))}
 	}
 	return finding{}
 }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/units"
 )
 
 // lagFindings reports a standby whose replication lag (RPO) is unknown or too large. The finding is severe if any
@@ -23,14 +24,15 @@ func lagFindings(s mirrorcall.Status) []finding {
 			predicate: "the replication lag (RPO) is not known: the controller has not said whether this broker's metadata is current"}}
 	case s.Window != mirrorcall.Never:
 		f = finding{cause: WideWindow,
-			predicate: fmt.Sprintf("the replication lag (RPO) is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
+			predicate: fmt.Sprintf("the replication lag (RPO) is %s, and mirror.window.max.ms allows %s", units.DurationRoundedUp(s.Window),
+				units.Duration(s.WindowMax))}
 	case s.PartialWindow > 0:
 		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the replication lag (RPO) is not known: " +
 			describeOmitted(s)}
 	default:
 		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
 		if s.Exposure() >= mirrorcall.GracePeriod {
-			f.predicate += fmt.Sprintf(", after %s", rounded(s.Exposure()))
+			f.predicate += fmt.Sprintf(", after %s", units.Duration(s.Exposure()))
 		}
 	}
 	if isWide {
@@ -57,8 +59,8 @@ func describeOmitted(s mirrorcall.Status) string {
 	for _, o := range slices.SortedStableFunc(slices.Values(s.Omitted), oldestFirst) {
 		places = append(places, fmt.Sprintf("%s (%s)", o.Resource(), o.Cause))
 	}
-	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", joinFirst(places), rounded(s.Exposure()),
-		s.WindowMax)
+	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", joinFirst(places),
+		units.Duration(s.Exposure()), units.Duration(s.WindowMax))
 }
 
 // leftOut returns what a link cannot follow: the omissions stored in the metadata, and those that only the

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"time"
 
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // StatusLabel returns the transaction's state for display, followed by its stored decision and the flags "stuck" and
@@ -39,16 +39,12 @@ func (t *Transaction) Where() string {
 	return display.Dash(strings.Join(names, " "))
 }
 
-// FormatMillis formats a duration in milliseconds for display. A negative duration becomes "-".
-func FormatMillis(ms int64) string {
+// MillisOrDash formats the age or the timeout of a transaction, or "-" if it has none.
+func MillisOrDash(ms int64) string {
 	if ms < 0 {
 		return "-"
 	}
-	d := time.Duration(ms) * time.Millisecond
-	if d < time.Second {
-		return d.String()
-	}
-	return d.Round(time.Second).String()
+	return units.Millis(ms)
 }
 
 // Note returns remarks on one of the transaction's partitions for display, such as an outstanding marker or lost

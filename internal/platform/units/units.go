@@ -1,4 +1,4 @@
-// Package units parses the durations and sizes that people type into commands and forms, such as 7d and 1GiB.
+// Package units parses and prints durations and sizes, such as 7d and 1GiB, and prints counts with their nouns.
 package units
 
 import (

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // Wait sums up the data that a topic keeps past its retention only for one group, over the partitions that one
@@ -84,9 +85,9 @@ func (t *Tally) Report(left time.Duration) Report {
 // Text returns the cluster health warning about records that are kept for the group. `left` is Report.Left.
 func (w Wait) Text(left time.Duration) string {
 	text := fmt.Sprintf("topic %s keeps %s past its retention in %d partition(s), up to %s old, because %s",
-		w.Topic, sizeText(w.Bytes), w.Partitions, timeText(w.Age), w.For.Why())
+		w.Topic, units.Size(w.Bytes), w.Partitions, units.Duration(w.Age), w.For.Why())
 	if left > 0 {
-		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", timeText(left))
+		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", units.Duration(left))
 	}
 	switch w.For.Status {
 	case BeyondLog:
@@ -120,26 +121,5 @@ func (r Report) RefusedText(topic, group string, partitions int) string {
 			group)
 	}
 	return text + fmt.Sprintf("it keeps its records for %s (%s past its retention). Let the group read, make room, or give the "+
-		"records up with `%s`", group, sizeText(kept), shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
-}
-
-func sizeText(bytes int64) string {
-	size, units := float64(bytes)/1024, []string{"KiB", "MiB", "GiB", "TiB"}
-	for len(units) > 1 && size >= 1024 {
-		size, units = size/1024, units[1:]
-	}
-	return fmt.Sprintf("%.1f %s", size, units[0])
-}
-
-func timeText(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d >= 2*day:
-		return fmt.Sprintf("%d days", d/day)
-	case d >= 2*time.Hour:
-		return fmt.Sprintf("%d h", d/time.Hour)
-	case d >= 2*time.Minute:
-		return fmt.Sprintf("%d min", d/time.Minute)
-	}
-	return fmt.Sprintf("%d s", max(0, d/time.Second))
+		"records up with `%s`", group, units.Size(kept), shell.Holdfast("topic trim", topic).With("-o", "end", "--force"))
 }

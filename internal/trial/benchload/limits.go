@@ -3,8 +3,8 @@ package benchload
 import (
 	"time"
 
-	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -38,7 +38,7 @@ func (p Plan) Check() error {
 		return failure.Usagef("--pending %d: expected a number of records, or 0", p.Pending)
 	case p.Window() > bufferAll/p.Producers/(p.Size+recordOverhead):
 		return failure.Usagef("the records that wait would take more than %s; lower --producers, --record-size or --pending",
-			display.BytesText(bufferAll))
+			units.Size(bufferAll))
 	}
 	return nil
 }

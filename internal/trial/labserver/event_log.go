@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/labcluster"
 )
@@ -92,7 +92,7 @@ func (d *eventLog) noteAction(a labcluster.Action, p *labcluster.Snapshot) {
 		labcluster.Repair:   "Every fault is undone.",
 		labcluster.Recover:  "An operator decides to go on with the longest log.",
 
-		labcluster.SlowDisk:   who + " has a disk that takes " + web.Duration(labcluster.SlowWrite) + " for each write.",
+		labcluster.SlowDisk:   who + " has a disk that takes " + units.Duration(labcluster.SlowWrite) + " for each write.",
 		labcluster.HangDisk:   who + " runs on, but its disk finishes no write.",
 		labcluster.RepairDisk: who + " has a fast disk again.",
 
@@ -187,7 +187,7 @@ func (d *eventLog) comparePartition(was, now *labcluster.Snapshot) {
 	why := ""
 	switch since := now.At - d.lastAction; {
 	case d.leaderHit:
-		why = fmt.Sprintf(", %s after the fault", web.Duration(since))
+		why = fmt.Sprintf(", %s after the fault", units.Duration(since))
 	case since > settleTime && leader.ID == labcluster.Preferred && len(p.InSync) == labcluster.Brokers:
 		why = ": a healthy cluster gives the lead back to the broker that it prefers"
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/labcluster"
 )
@@ -35,7 +35,7 @@ func (t *takeover) explain(r risk, p *labcluster.Snapshot) *explanation {
 		unsyncedData: "With these settings a record is acknowledged when the brokers have it in memory, before it is on a disk.",
 	}[r]
 	read := fmt.Sprintf("The reader then read the whole log again, from broker %d: of %s so far, it found %d.",
-		t.leader, web.Plural(int64(p.Count.Acknowledged), "acknowledged record"), p.Count.Present)
+		t.leader, units.Plural(p.Count.Acknowledged, "acknowledged record"), p.Count.Present)
 	if earlier := len(t.lostBefore); earlier > 0 {
 		read += fmt.Sprintf(" Earlier faults have lost %d.", earlier)
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/labcluster"
 )
 
@@ -28,7 +28,7 @@ func slowDownAndWrite(s *labSession) (string, error) {
 	}
 	took, err := timedWrite(s)
 	return fmt.Sprintf("Record %d has waited %s for its acknowledgement. Broker %d is in sync, so every write waits for its disk.",
-		s.now.Count.Acknowledged, web.Duration(took), slowFollower), err
+		s.now.Count.Acknowledged, units.Duration(took), slowFollower), err
 }
 
 func awaitDemotion(s *labSession) (string, error) {
@@ -37,13 +37,13 @@ func awaitDemotion(s *labSession) (string, error) {
 		return p.Partition.Demoted == slowFollower && !slices.Contains(p.Partition.InSync, slowFollower)
 	})
 	return fmt.Sprintf("After %s the cluster has demoted broker %d, and it is no longer in sync. That is allowed because %s stay.",
-		web.Duration(s.now.At-began), slowFollower, brokersText(s.now.Partition.InSync)), err
+		units.Duration(s.now.At-began), slowFollower, brokersText(s.now.Partition.InSync)), err
 }
 
 func writePastIt(s *labSession) (string, error) {
 	took, err := timedWrite(s)
 	return fmt.Sprintf("Record %d is acknowledged after %s. Broker %d goes on copying, and its disk is at record %d. "+
-		"It cannot be elected while it is out of sync.", s.now.Count.Acknowledged, web.Duration(took), slowFollower,
+		"It cannot be elected while it is out of sync.", s.now.Count.Acknowledged, units.Duration(took), slowFollower,
 		lastOnDisk(s.now.Broker(slowFollower))), err
 }
 
@@ -54,5 +54,5 @@ func repairDisk(s *labSession) (string, error) {
 	}
 	err := s.await(fastPace, "all brokers are in sync", allInSync)
 	return fmt.Sprintf("The disk has been fast for %s, and broker %d is in sync again. Nobody had to help.",
-		web.Duration(s.now.At-began), slowFollower), err
+		units.Duration(s.now.At-began), slowFollower), err
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/drop"
 	"holdfast/internal/trial/labcluster"
 )
@@ -59,7 +59,8 @@ func bringBackForNobody(s *labSession) (string, error) {
 		return "", err
 	}
 	return fmt.Sprintf("The cluster takes writes again, and the reader finds %s. The brokers remember what they have refused, "+
-		"and wait for the retry of %s.", recordsText(numbersOf(s.now.Reader.Records)), web.Plural(s.now.SeenWriter.Waiting, "record")), nil
+		"and wait for the retry of %s.",
+		recordsText(numbersOf(s.now.Reader.Records)), units.Plural(s.now.SeenWriter.Waiting, "record")), nil
 }
 
 func awaitDropReport(s *labSession) (string, error) {
@@ -71,8 +72,8 @@ func awaitDropReport(s *labSession) (string, error) {
 	}
 	seen := s.now.SeenWriter
 	evidence := fmt.Sprintf("client %q has %s %s of topic %s", seen.ClientID, drop.NotRetried.Words(),
-		web.Plural(seen.Records(drop.NotRetried), "record"), seen.Topic)
+		units.Plural(seen.Records(drop.NotRetried), "record"), seen.Topic)
 	s.events.add(&s.now, warning, "The brokers report that %s.", evidence)
 	return fmt.Sprintf("No retry has come for %s. The brokers now report that %s. "+
-		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", web.Duration(dropTimeout), evidence), nil
+		"In a cluster of yours, health warns, and `holdfast producer list` names the client.", units.Duration(dropTimeout), evidence), nil
 }

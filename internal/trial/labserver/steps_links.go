@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/labcluster"
 )
 
@@ -33,7 +33,7 @@ func awaitNewLeader(s *labSession) (string, error) {
 	})
 	return fmt.Sprintf("The brokers probe each other with large messages, and have found %s broken. Broker %d has every acknowledged "+
 		"record, and leads now. It has acknowledged record %d, %s after the fault.", linksText(s.now.Partition.Broken),
-		s.now.Partition.Leader, s.now.Count.Acknowledged, web.Duration(s.now.At-s.events.lastAction)), err
+		s.now.Partition.Leader, s.now.Count.Acknowledged, units.Duration(s.now.At-s.events.lastAction)), err
 }
 
 func awaitCutOff(s *labSession) (string, error) {
@@ -53,7 +53,7 @@ func repairNetwork(s *labSession) (string, error) {
 		return allInSync(p) && p.Partition.Demoted != firstLeader
 	})
 	return fmt.Sprintf("Its links have worked for %s, so broker %d is no longer demoted, and is in sync again. Nobody had to help.",
-		web.Duration(s.now.At-began), firstLeader), err
+		units.Duration(s.now.At-began), firstLeader), err
 }
 
 // linksText formats broker-to-broker links as "link 1-2" or "links 1-2 and 1-3".

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/console/web"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/labcluster"
 )
 
@@ -54,7 +54,7 @@ func outwaitRetention(s *labSession) (took time.Duration, left []int, err error)
 
 func stayAway(s *labSession) (string, error) {
 	took, left, err := outwaitRetention(s)
-	text := fmt.Sprintf("The topic keeps records for %s, and %s have passed. ", web.Duration(retention), web.Duration(took))
+	text := fmt.Sprintf("The topic keeps records for %s, and %s have passed. ", units.Duration(retention), units.Duration(took))
 	if len(left) == 0 {
 		return text + "Retention has deleted them all. Like Apache Kafka's, it does not ask whether anybody has read them.", err
 	}

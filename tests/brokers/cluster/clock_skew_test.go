@@ -52,7 +52,7 @@ func TestClocks_ABrokerBootsAMonthAhead(t *testing.T) {
 		}
 		for _, b := range f.Brokers {
 			_, status := b.Get("/v1/status")
-			if warns := strings.Contains(status, "clock is 720h0m0s ahead of the time that retention goes by"); warns != (b == wrong) {
+			if warns := strings.Contains(status, "clock is 30d ahead of the time that retention goes by"); warns != (b == wrong) {
 				t.Errorf("broker %d says %s", b.ID, status)
 			}
 		}
