@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // The report suggests the fewest commands that would allow the denied requests. It suggests no ACL for anonymous
 // clients.
 func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
-	s := &statusCluster{access: admin.AccessStatus{Mode: "observe", Since: time.Now(), Logins: []string{"SASL_SSL://h:9094"}}}
+	s := &statusCluster{access: report.AccessStatus{Mode: "observe", Since: time.Now(), Logins: []string{"SASL_SSL://h:9094"}}}
 	add := func(principal kafka.Principal, operation, resource, name string) {
-		s.access.Refusals = append(s.access.Refusals, admin.AccessRefusal{Principal: principal, Host: "10.0.0.7", Software: "java 4.3",
+		s.access.Refusals = append(s.access.Refusals, report.AccessRefusal{Principal: principal, Host: "10.0.0.7", Software: "java 4.3",
 			Operation: operation, Resource: resource, Name: name, Count: 2})
 	}
 	add("User:ann", "IDEMPOTENT_WRITE", "CLUSTER", "kafka-cluster")
@@ -39,12 +39,12 @@ func TestACLReport_SaysHowToLetThemIn(t *testing.T) {
 	if strings.Contains(r.out, "create ANONYMOUS") || strings.Contains(r.out, "idempotent") || strings.Contains(r.out, "describe  ") {
 		t.Errorf("too much: %s", r.out)
 	}
-	s.access = admin.AccessStatus{Mode: "observe", Since: time.Now()}
+	s.access = report.AccessStatus{Mode: "observe", Since: time.Now()}
 	hf(t, "", "acl", "report", "-b", addr).want(t, 0, "nobody did")
-	s.access = admin.AccessStatus{Mode: "enforce"}
+	s.access = report.AccessStatus{Mode: "enforce"}
 	if r := hf(t, "", "acl", "report", "-b", addr).want(t, 0, "audit log"); strings.Contains(r.out, "observe") {
 		t.Errorf("it advises to open the cluster: %s", r.out)
 	}
-	s.access = admin.AccessStatus{Mode: "off"}
+	s.access = report.AccessStatus{Mode: "off"}
 	hf(t, "", "acl", "report", "-b", addr).want(t, 0, "cluster config set security.mode=observe")
 }

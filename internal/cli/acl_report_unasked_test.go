@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestACLReport_SpeaksForNoBrokerThatItHasNotHeard(t *testing.T) {
 	t.Parallel()
-	fenced, foreign := newPair(admin.Member{Broker: true, Fenced: true}), newPair(admin.Member{Broker: true})
+	fenced, foreign := newPair(report.Member{Broker: true, Fenced: true}), newPair(report.Member{Broker: true})
 	foreign.statuses[0].ClusterID = "another"
 	for why, p := range map[string]*pair{"broker 7: it is down": fenced, "broker 0: a broker of another cluster": foreign} {
 		p.modes = map[int32]string{0: "enforce", 7: "enforce"}

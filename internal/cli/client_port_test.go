@@ -12,14 +12,14 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // reporting returns a fake cluster of broker 0 and controller 7, without admin listeners. The controller replies
 // with `other`, a status or an error.
 func reporting(other any) *statusCluster {
-	well := admin.BrokerStatus{Checks: []admin.CheckStatus{{Name: "serving", OK: true}},
-		Members: []admin.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
+	well := report.BrokerStatus{Checks: []report.CheckStatus{{Name: "serving", OK: true}},
+		Members: []report.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
 	s := &statusCluster{status: well, voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}}
 	s.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
 		route, member := "", int32(0)
@@ -31,7 +31,7 @@ func reporting(other any) *statusCluster {
 			}
 		})
 		answer := map[string]any{"/v1/status": s.status, "/v1/access": s.access,
-			"/v1/partitions": admin.PartitionStatuses{Partitions: s.partitions}}[route]
+			"/v1/partitions": report.PartitionStatuses{Partitions: s.partitions}}[route]
 		if failed, is := other.(*kerr.Error); is && member == 7 {
 			out.ErrorCode, out.ErrorMessage = failed.Code, &failed.Message
 			return
@@ -49,17 +49,17 @@ func reporting(other any) *statusCluster {
 // version may fail to report.
 func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 	t.Parallel()
-	says := func(id kafka.BrokerID, c admin.CheckStatus) admin.BrokerStatus {
-		return admin.BrokerStatus{Broker: id, Checks: []admin.CheckStatus{c}}
+	says := func(id kafka.BrokerID, c report.CheckStatus) report.BrokerStatus {
+		return report.BrokerStatus{Broker: id, Checks: []report.CheckStatus{c}}
 	}
-	serves := admin.CheckStatus{Name: "serving", OK: true}
+	serves := report.CheckStatus{Name: "serving", OK: true}
 	for _, x := range []struct {
 		other any
 		code  int
 		want  string
 	}{
 		{says(7, serves), 0, "healthy"},
-		{says(7, admin.CheckStatus{Name: "storage", Reason: "EIO"}), 10, "- controller 7, storage: EIO"},
+		{says(7, report.CheckStatus{Name: "storage", Reason: "EIO"}), 10, "- controller 7, storage: EIO"},
 		{says(0, serves), 10, "- controller 7 has not reported its state: broker 0 answers in its place"},
 		{struct{}{}, 10, "- controller 7 has not reported its state"},
 		{kerr.RequestTimedOut, 10, "- controller 7 has not reported its state: its report failed"},
@@ -75,9 +75,9 @@ func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 // Topics that the principal may not describe are checked through the brokers' status reports.
 func TestHealth_TopicsThatTheLoginMayNotSee(t *testing.T) {
 	t.Parallel()
-	s := reporting(admin.BrokerStatus{Broker: 7, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}})
+	s := reporting(report.BrokerStatus{Broker: 7, Checks: []report.CheckStatus{{Name: "serving", OK: true}}})
 	s.status.Topics = 1
-	s.partitions = []admin.PartitionStatus{{Topic: "hidden", Leader: kafka.NoBroker, Replicas: []kafka.BrokerID{0}, MinISR: 1}}
+	s.partitions = []report.PartitionStatus{{Topic: "hidden", Leader: kafka.NoBroker, Replicas: []kafka.BrokerID{0}, MinISR: 1}}
 	hf(t, "", "cluster", "health", "-b", s.start(t)).want(t, 10, "topic hidden, partition 0: no leader")
 }
 

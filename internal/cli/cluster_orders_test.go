@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // scriptedCluster is a fake cluster of brokers 0 and 4 with scripted responses. Broker 0 is the only voter.
@@ -64,8 +64,8 @@ func newScriptedCluster(after ...reassignment.Status) *scriptedCluster {
 
 func (o *scriptedCluster) report(route string) any {
 	switch {
-	case route == admin.IntroductionRoute:
-		return admin.Introduction{Members: []admin.Member{{ID: 0, MayVote: true}, {ID: 4, MayVote: true}}}
+	case route == report.IntroductionRoute.Path:
+		return report.Introduction{Members: []report.Member{{ID: 0, MayVote: true}, {ID: 4, MayVote: true}}}
 	case strings.Contains(route, "?"):
 		return o.preview
 	case len(o.orders) == 0 || len(o.after) == 0:

@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestOperator_ChecksAnUpgradeAndSeesLosses(t *testing.T) {
@@ -33,7 +33,7 @@ func TestHealth_WaitsForAStartWithoutTryingTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	started := newPair(admin.Member{}).start(t)
+	started := newPair(report.Member{}).start(t)
 	var triedTLS atomic.Bool
 	go func() {
 		for resets := 0; ; resets++ {

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -17,7 +17,7 @@ func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
 	if got := b.Get("/topics"); got.URL.Path != "/login" || !strings.Contains(got.Text(), "Run holdfast console") {
 		t.Errorf("without a link: %s", got.Text())
 	}
-	if got := b.Get(admin.ConsoleLinkRoute); got.Status != http.StatusNotFound {
+	if got := b.Get(report.ConsoleLinkRoute.Path); got.Status != http.StatusNotFound {
 		t.Errorf("the admin listener hands out links: %s", got.Body)
 	}
 	r := p.run("console")

@@ -13,14 +13,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // statusCluster is a fake cluster whose brokers report the status that the test sets.
 type statusCluster struct {
-	status     admin.BrokerStatus
-	partitions []admin.PartitionStatus
-	access     admin.AccessStatus
+	status     report.BrokerStatus
+	partitions []report.PartitionStatus
+	access     report.AccessStatus
 	controller int32
 	registered []kmsg.DescribeClusterResponseBroker // the fenced brokers
 	voters     []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -34,7 +34,7 @@ func (s *statusCluster) start(t *testing.T) string {
 	adminServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = s.status
 		if r.URL.Path == "/v1/partitions" {
-			answer = admin.PartitionStatuses{Partitions: s.partitions}
+			answer = report.PartitionStatuses{Partitions: s.partitions}
 		}
 		if r.URL.Path == "/v1/access" {
 			answer = s.access
@@ -147,18 +147,18 @@ func TestGolden_Health(t *testing.T) {
 	voter := func(id int32, at int64) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LogEndOffset: 9, LastFetchTimestamp: at}
 	}
-	quorum := admin.QuorumStatus{Leader: 0, Voters: []kafka.BrokerID{0, 1, 2}}
+	quorum := report.QuorumStatus{Leader: 0, Voters: []kafka.BrokerID{0, 1, 2}}
 	well := statusCluster{
-		status: admin.BrokerStatus{Quorum: quorum, Checks: []admin.CheckStatus{{Name: "serving", OK: true}}},
+		status: report.BrokerStatus{Quorum: quorum, Checks: []report.CheckStatus{{Name: "serving", OK: true}}},
 		voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{voter(0, 90_000)},
 		topics: []kmsg.MetadataResponseTopic{topicOf("orders",
 			kmsg.MetadataResponseTopicPartition{Replicas: []int32{0, 0}, ISR: []int32{0, 0}})},
 	}
 	growing := well
 	growing.topics = []kmsg.MetadataResponseTopic{topicOf("grows", replicated(0, 0), replicated(0, 0))}
-	growing.partitions = []admin.PartitionStatus{{Topic: "grows", Index: 1, Leading: true, MinISR: 1}}
+	growing.partitions = []report.PartitionStatus{{Topic: "grows", Index: 1, Leading: true, MinISR: 1}}
 	ill := statusCluster{
-		status: admin.BrokerStatus{Quorum: quorum, Checks: []admin.CheckStatus{
+		status: report.BrokerStatus{Quorum: quorum, Checks: []report.CheckStatus{
 			{Name: "serving", OK: true}, {Name: "logs", OK: true, Damage: true, Reason: "1 partitions could not\x1b be opened"},
 			{Name: "unsafe setting", OK: true, Reason: "acks.policy=allow"},
 		}},
@@ -170,11 +170,11 @@ func TestGolden_Health(t *testing.T) {
 		topics: []kmsg.MetadataResponseTopic{
 			topicOf("orders", replicated(-1, 1), replicated(0, 0), replicated(0, 0, 2), replicated(0, 0, 1, 2)),
 			topicOf("many", many...), topicOf("well", replicated(0, 0, 2))},
-		partitions: []admin.PartitionStatus{{Topic: "orders", Index: 2, Leading: true, Suspended: true, MinISR: 2}},
+		partitions: []report.PartitionStatus{{Topic: "orders", Index: 2, Leading: true, Suspended: true, MinISR: 2}},
 	}
 	cut := well
 	cut.status.Quorum.Leader = kafka.NoBroker
-	cut.status.Checks = []admin.CheckStatus{{Name: "disk space", Reason: "the broker takes no writes"}}
+	cut.status.Checks = []report.CheckStatus{{Name: "disk space", Reason: "the broker takes no writes"}}
 	text := ""
 	for _, x := range []struct {
 		name   string

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/bin"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -93,7 +93,7 @@ func TestLoss_HealthFailsUntilItIsAccepted(t *testing.T) {
 		run("", "cluster", "health").want(t, 0)
 	})
 	withBrokerIn(t, dir, func(run func(string, ...string) result) {
-		var list []admin.Incident
+		var list []report.Incident
 		err := json.Unmarshal([]byte(run("", "loss", "list", "-O", "json").want(t, 0).out), &list)
 		if err != nil || len(list) != 2 || list[1].Open || list[1].Accepted.Reason != "replayed" || list[1].Accepted.Principal == "" {
 			t.Errorf("%v: %+v", err, list)

@@ -4,8 +4,7 @@ import (
 	"context"
 	"time"
 
-	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // mirrorLinksTTL is how long the list of mirror links is cached. It is long because loading the list queries every
@@ -19,7 +18,7 @@ func LinkOf(r *Request, topic string) string {
 		return ""
 	}
 	links, _ := CachedIfReady(r, "links", mirrorLinksTTL, func(ctx context.Context) (map[string]string, error) {
-		all, err := ControllerReport[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
+		all, err := report.MirrorsRoute.Read(ctx, r.Reports())
 		links := map[string]string{}
 		for _, l := range all.Links {
 			for _, t := range l.Topics {

@@ -8,14 +8,15 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/consoletest"
-	"holdfast/internal/ops"
+	"holdfast/internal/ops/fanout"
 )
 
 func TestPanic_EndsOnlyItsPage(t *testing.T) {
-	beside := func(ctx context.Context, r *console.Request) (int, error) {
-		endpoints, err := r.AdminEndpoints()
-		ops.AskDoors(ctx, endpoints, "/livez", func(ops.Door, []byte, string) { panic("planted") })
-		return 0, err
+	beside := func(context.Context, *console.Request) (int, error) {
+		var wg fanout.Group
+		wg.Go(func() { panic("planted") })
+		wg.Wait()
+		return 0, nil
 	}
 	routes := map[string]func(*console.Request) error{
 		"/own":    func(*console.Request) error { panic("planted") },

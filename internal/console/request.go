@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Request is an HTTP request from a user who was admitted to the console. Its context is cancelled after
@@ -255,10 +256,5 @@ func (r *Request) Brokers() (kadm.BrokerDetails, error) {
 	})
 }
 
-// ControllerReport reads an admin route that the active controller serves, through the local broker. The user needs
-// DESCRIBE permission on the cluster. The error is ops.ErrNoSuchReport if the controller's version is too old for
-// the route.
-func ControllerReport[T any](ctx context.Context, r *Request, route string) (report T, err error) {
-	err = ops.ReadReport(ctx, r.SlowConn, r.SlowConn.Client.SeedBrokers()[0], route, &report)
-	return report, err
-}
+// Reports returns the source for the local broker's reports, including those that it gathers from the whole cluster.
+func (r *Request) Reports() report.Source { return r.SlowConn.At(r.SlowConn.Client.SeedBrokers()[0]) }

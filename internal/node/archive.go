@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/copying/archivesvc"
 	"holdfast/internal/copying/restoresvc"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // buildArchive creates the backup and restore services. It must run after the mirror service, which copies the
@@ -39,7 +39,7 @@ func (n *Node) archiveStatus(ctx context.Context, _ string, query url.Values) ([
 	}
 	var status archivecall.Status
 	tier := tierStatus(n.quorum.Image(), n.broker.Settings().Archive)
-	if !query.Has(admin.TieredQuery) {
+	if !query.Has(report.TieredQuery) {
 		if status = n.archiver.Status(ctx); tier != nil {
 			tier.Topics = firstItems(tier.Topics)
 		}

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/security/login"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/report"
 )
 
 // consoleHost implements admin.Host, the web console's interface to its broker. The console accepts only the kinds
@@ -57,7 +58,7 @@ func (h consoleHost) liveBrokers() string {
 	return string(text)
 }
 
-// link returns the URL parts of this broker's console as JSON. It serves admin.ConsoleLinkRoute.
+// link returns the URL parts of this broker's console as JSON. It serves report.ConsoleLinkRoute.Path.
 func (h consoleHost) link() ([]byte, error) {
 	if why := h.Entry().Starting; why != "" {
 		return nil, errors.New(why)
@@ -69,7 +70,7 @@ func (h consoleHost) link() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	link := admin.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path,
+	link := report.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path,
 		Root: h.n.o.Config.AdminConsolePath}
 	if h.n.o.Config.AdminTLS != nil {
 		link.Scheme = "https"

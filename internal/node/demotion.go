@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
@@ -11,6 +12,7 @@ import (
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/internal/storage/diskstallsvc"
 )
 
@@ -34,13 +36,13 @@ func (n *Node) showDemotion(image *meta.Image, v *admin.View) {
 	for t, state := range image.Unsettled() {
 		if state.Leader == v.Broker && t.Deleted == nil && state.HasReplica(d.Broker) && !state.InSync(d.Broker) {
 			p, _ := n.broker.ByID(t.ID, state.Index)
-			v.LeftOut.Add(n.demotedLag(p, d.Broker))
+			v.Facts.DemotedLag.Add(n.demotedLag(p, d.Broker))
 		}
 	}
 }
 
 // demotedLag returns how far the replica on broker `id` lags in a partition that this broker leads.
-func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) healthcheck.DemotedLag {
+func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) brokerfacts.DemotedLag {
 	var d partition.Description
 	if p != nil {
 		d = p.Describe()
@@ -48,11 +50,11 @@ func (n *Node) demotedLag(p *partition.Partition, id kafka.BrokerID) healthcheck
 	switch at := slices.IndexFunc(d.Replicas, func(r isr.ReplicaState) bool { return r.ID == id && r.Candidate && r.FetchEnd >= 0 }); {
 	case at < 0:
 	case !d.Replicas[at].LagSince.IsZero():
-		return healthcheck.DemotedLag{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
+		return brokerfacts.DemotedLag{Partitions: 1, LagMs: n.o.Env.Clock.Since(d.Replicas[at].LagSince).Milliseconds()}
 	case max(d.Replicas[at].FetchEnd, d.Replicas[at].DurableEnd) >= d.LogEnd:
-		return healthcheck.DemotedLag{Partitions: 1}
+		return brokerfacts.DemotedLag{Partitions: 1}
 	}
-	return healthcheck.DemotedLag{Partitions: 1, CatchingUp: 1}
+	return brokerfacts.DemotedLag{Partitions: 1, CatchingUp: 1}
 }
 
 // leadersCaughtUpWith returns, if this broker is demoted, the leaders that see it within replica.lag.time.max.ms.
@@ -63,8 +65,8 @@ func (n *Node) leadersCaughtUpWith(ctx context.Context, image *meta.Image) []kaf
 	if !image.IsDemoted(self) {
 		return nil
 	}
-	return n.brokersWithStatus(ctx, liveOthers(image, self), func(s *admin.BrokerStatus) bool {
-		return s.Quorum.Applied > image.Offset() && s.LeftOut.IsWithin(n.broker.Settings().ReplicaLagMax)
+	return n.brokersWithStatus(ctx, liveOthers(image, self), func(s *report.BrokerStatus) bool {
+		return s.Quorum.Applied > image.Offset() && s.DemotedLag.IsWithin(n.broker.Settings().ReplicaLagMax)
 	})
 }
 

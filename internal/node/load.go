@@ -2,9 +2,7 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,10 +10,8 @@ import (
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/chart"
+	"holdfast/internal/serving/report"
 )
-
-// ratesRoute returns a loadmeter.Report. It is used only between brokers.
-const ratesRoute = "rates"
 
 // loadMeter guards the meter of this broker's partitions.
 type loadMeter struct {
@@ -87,13 +83,5 @@ func (n *Node) loadOf(ctx context.Context, id kafka.BrokerID) (*loadmeter.Report
 	if id == n.dir.Identity().NodeID {
 		return n.ownLoad()
 	}
-	report, err := reporter{node: n}.ReportOf(ctx, id, ratesRoute)
-	if err != nil {
-		return nil, err
-	}
-	r := &loadmeter.Report{}
-	if err := json.Unmarshal(report, r); err != nil {
-		return nil, fmt.Errorf("read the load report of broker %d: %w", id, err)
-	}
-	return r, nil
+	return report.RatesRoute.Read(ctx, peerReports{n, id})
 }

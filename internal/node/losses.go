@@ -7,21 +7,21 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/internal/storage/datadir"
 )
 
 // lossLedger converts the loss ledger (the list of data losses and destructive changes in the metadata) into the
 // form that the admin API returns.
-func lossLedger(image *meta.Image) admin.LossLedger {
-	ledger := admin.LossLedger{Kept: image.FeatureLevel() >= meta.LevelDeletion, Offset: image.Offset(), Entries: []admin.Incident{}}
+func lossLedger(image *meta.Image) report.LossLedger {
+	ledger := report.LossLedger{Kept: image.FeatureLevel() >= meta.LevelDeletion, Offset: image.Offset(), Entries: []report.Incident{}}
 	for _, x := range image.Incidents() {
-		shown := admin.Incident{Number: x.Number, Cause: x.Cause.String(), Loss: x.Cause.IsLoss(), Open: x.IsOpen(),
-			Statement: statementOf(x.Attribution), Partitions: x.Partitions, Ranges: []admin.IncidentRange{}, Folded: x.Folded,
+		shown := report.Incident{Number: x.Number, Cause: x.Cause.String(), Loss: x.Cause.IsLoss(), Open: x.IsOpen(),
+			Statement: statementOf(x.Attribution), Partitions: x.Partitions, Ranges: []report.IncidentRange{}, Folded: x.Folded,
 			Unproven: x.Cause == meta.TailSetAside}
 		for _, r := range x.Ranges {
 			shown.Ranges = append(shown.Ranges,
-				admin.IncidentRange{Topic: r.Topic, Partition: r.Partition, From: r.From, To: r.To, Text: r.String()})
+				report.IncidentRange{Topic: r.Topic, Partition: r.Partition, From: r.From, To: r.To, Text: r.String()})
 		}
 		if x.Accepted != nil {
 			accepted := statementOf(*x.Accepted)
@@ -32,8 +32,8 @@ func lossLedger(image *meta.Image) admin.LossLedger {
 	return ledger
 }
 
-func statementOf(s meta.Attribution) admin.Statement {
-	return admin.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
+func statementOf(s meta.Attribution) report.Statement {
+	return report.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
 }
 
 // lossChecks returns health checks for the data losses that no operator has accepted, both those in the loss ledger

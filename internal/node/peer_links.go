@@ -58,7 +58,7 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 	if faults := n.plant.lifecycle(); faults.Plants(faults.HidesLinks) {
 		return
 	}
-	v.BrokerLinks = n.life.Links.All()
+	v.Facts.BrokerLinks = n.life.Links.All()
 	for _, h := range n.life.Detours.YieldRefusals() {
 		v.Checks = append(v.Checks, healthcheck.LeaderRefusesYield(image, h))
 	}

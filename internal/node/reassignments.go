@@ -17,16 +17,12 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
-// These report routes are used only between brokers. Clients cannot request them.
-const (
-	spaceRoute = "space" // Returns a reassignment.Disk.
-	sizesRoute = "sizes" // Returns a reassignment.Disk that includes the size of every replica.
-	// controllerRoute is a prefix for admin.MovesRoute or admin.DeletedRoute. It tells the receiving broker to
-	// answer the request itself, so that a request is forwarded at most once.
-	controllerRoute = "/controller"
-)
+// controllerRoute is a prefix for the path of report.MovesRoute or report.DeletedRoute, used only between brokers. It tells
+// the receiving broker to answer the request itself, so that a request is forwarded at most once.
+const controllerRoute = "/controller"
 
 // This file connects the reassignment service to this broker's disk, to the other brokers, and to the admin routes
 // that return its plan.
@@ -40,19 +36,11 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*reas
 	if id == n.dir.Identity().NodeID {
 		return n.ownDisk(sizes)
 	}
-	route := spaceRoute
+	route := report.SpaceRoute
 	if sizes {
-		route = sizesRoute
+		route = report.SizesRoute
 	}
-	report, err := reporter{node: n}.ReportOf(ctx, id, route)
-	if err != nil {
-		return nil, err
-	}
-	d := &reassignment.Disk{}
-	if err := json.Unmarshal(report, d); err != nil {
-		return nil, fmt.Errorf("read the report of broker %d: %w", id, err)
-	}
-	return d, nil
+	return route.Read(ctx, peerReports{n, id})
 }
 
 // ownDisk returns this broker's disk usage for the reassignment planner, with the size of each replica if `sizes`
@@ -111,8 +99,8 @@ func (n *Node) showReassignments(v *admin.View) {
 
 // serveReassignRoute handles the broker-to-broker report routes for disk usage and for the reassignment plan.
 func (n *Node) serveReassignRoute(ctx context.Context, route string) ([]byte, error) {
-	if route == spaceRoute || route == sizesRoute {
-		return asJSON(n.ownDisk(route == sizesRoute))
+	if route == report.SpaceRoute.Path || route == report.SizesRoute.Path {
+		return asJSON(n.ownDisk(route == report.SizesRoute.Path))
 	}
 	asked, err := url.Parse(strings.TrimPrefix(route, controllerRoute))
 	if err != nil {
@@ -130,22 +118,22 @@ func (n *Node) planReport(ctx context.Context, route string, query url.Values) (
 	if !n.built.Load() {
 		return nil, errors.New("the broker is starting")
 	}
-	if route == admin.LoadRoute {
+	if route == report.LoadRoute.Path {
 		return json.Marshal(n.mover.Load(ctx, query.Get("figures") != "0"))
 	}
 	leader := n.quorum.Leader()
 	if leader == kafka.NoBroker || n.mover.IsController() {
 		return n.ownPlan(ctx, route, query)
 	}
-	report, err := reporter{node: n}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
+	body, err := reporter{node: n}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("ask the active controller, %d: %w", leader, err)
 	}
-	return report, nil
+	return body, nil
 }
 
 func (n *Node) ownPlan(ctx context.Context, route string, query url.Values) ([]byte, error) {
-	if route == admin.DeletedRoute {
+	if route == report.DeletedRoute.Path {
 		return asJSON(n.mover.Deletions(ctx, query.Get("topics") != "0"))
 	}
 	after, err := parsePreview(query)
@@ -201,12 +189,12 @@ func (n *Node) drainRefusal(ctx context.Context, mark controller.MarkBrokers) (s
 	for i, id := range mark.Brokers {
 		words[i] = strconv.Itoa(int(id))
 	}
-	report, err := n.planReport(ctx, admin.MovesRoute, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
+	body, err := n.planReport(ctx, report.MovesRoute.Path, url.Values{previewKeys[mark.Stage]: {strings.Join(words, ",")}})
 	if err != nil {
 		return "", err
 	}
 	var s reassignment.Status
-	if err := json.Unmarshal(report, &s); err != nil {
+	if err := json.Unmarshal(body, &s); err != nil {
 		return "", fmt.Errorf("read the controller's plan: %w", err)
 	}
 	return s.Refusal, nil

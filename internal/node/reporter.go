@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/chartsvc"
+	"holdfast/internal/serving/report"
 )
 
 // reporter implements api.Reporter, which lets a client of any broker request the status of every cluster member.
@@ -28,13 +29,13 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	switch {
 	case route == handshakeRoute:
 		return []byte("ok"), r.peers.Handshake(asker)
-	case route == admin.ConsoleLinkRoute:
+	case route == report.ConsoleLinkRoute.Path:
 		return r.console.link()
-	case route == ratesRoute:
+	case route == report.RatesRoute.Path:
 		return asJSON(r.node.ownLoad())
 	case strings.HasPrefix(route, chartsvc.RoutePrefix):
 		return r.node.charts.Serve(route)
-	case route == spaceRoute, route == sizesRoute, strings.HasPrefix(route, controllerRoute):
+	case route == report.SpaceRoute.Path, route == report.SizesRoute.Path, strings.HasPrefix(route, controllerRoute):
 		return r.node.serveReassignRoute(ctx, route)
 	}
 	return r.own.Get(ctx, route)
@@ -85,10 +86,21 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 	return answer.Report, nil
 }
 
+// peerReports is the source for the reports of another member.
+type peerReports struct {
+	node   *Node
+	member kafka.BrokerID
+}
+
+// FetchReport implements report.Source.
+func (p peerReports) FetchReport(ctx context.Context, path string) ([]byte, error) {
+	return reporter{node: p.node}.ReportOf(ctx, p.member, path)
+}
+
 // members lists all registered brokers and controllers, each with its inter-broker address.
-func (n *Node) members(image *meta.Image) (list []admin.Member) {
+func (n *Node) members(image *meta.Image) (list []report.Member) {
 	for _, b := range image.Brokers() {
-		list = append(list, admin.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
+		list = append(list, report.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
 			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String(),
 			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.DiskHangs(b.ID)})
 	}

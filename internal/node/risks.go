@@ -1,6 +1,7 @@
 package node
 
 import (
+	"reflect"
 	"slices"
 	"sync"
 
@@ -40,7 +41,7 @@ type riskCache struct {
 func (a *riskCache) tallyOf(c risk.Cluster, topics []*meta.Topic, settings *config.Broker) risk.Tally {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	same := a.settings == settings && a.cluster.NoController == c.NoController && slices.Equal(a.cluster.Members, c.Members) &&
+	same := a.settings == settings && a.cluster.NoController == c.NoController && reflect.DeepEqual(a.cluster.Members, c.Members) &&
 		slices.Equal(a.cluster.Broken, c.Broken) && slices.Equal(a.topics, topics)
 	if !same {
 		a.cluster, a.topics, a.settings = c, topics, settings

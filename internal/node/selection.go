@@ -4,6 +4,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // The views in this file each collect only one part of the broker's status, so that they stay cheap.
@@ -11,7 +12,7 @@ import (
 // reportOptions returns the data sources for the admin routes under /v1.
 func (n *Node) reportOptions() admin.Options {
 	guard := n.guardView
-	some := func(s admin.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
+	some := func(s report.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
 	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
 		Transactions: guard(n.transactionsView), Connections: n.openConnections,
 		Traffic: n.traffic, TrafficLog: &n.trafficLog, Planned: n.planReport,
@@ -26,8 +27,8 @@ func (n *Node) briefView() admin.View {
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
 	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
-		Losses: func() admin.LossLedger { return lossLedger(image) }, Large: n.isLarge(image),
-		Unsettled: func(absent healthcheck.Absent) admin.Unsettled {
+		Losses: func() report.LossLedger { return lossLedger(image) }, Large: n.isLarge(image),
+		Unsettled: func(absent healthcheck.Absent) report.Unsettled {
 			return unsettledOf(image.Served().Topics(), absent, admin.UnsettledMax)
 		}}
 }
@@ -44,12 +45,12 @@ func (n *Node) transactionsView() admin.View {
 
 // selectedView returns a view with the selected replicas that are open on this broker, and the clients that write
 // to their topic with acks=0 or acks=1.
-func (n *Node) selectedView(s admin.Selection) admin.View {
+func (n *Node) selectedView(s report.Selection) admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
-	if s.Topic == admin.DeletedTopics {
+	if s.Topic == report.DeletedTopics {
 		v.Partitions = n.deletedReplicas()
 		return v
 	}
@@ -65,7 +66,7 @@ func (n *Node) selectedView(s admin.Selection) admin.View {
 	}
 	for _, w := range n.api.WeakClients() {
 		if w.Topic == s.Topic {
-			v.WeakClients = append(v.WeakClients, admin.WeakClient(w))
+			v.WeakClients = append(v.WeakClients, report.WeakClient(w))
 		}
 	}
 	return v

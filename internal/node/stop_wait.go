@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -108,25 +108,21 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) healthcheck.StopWait {
 // unreliableBrokers requests the status of the given brokers, and returns those that do not reply or are not
 // healthy enough to rely on.
 func (n *Node) unreliableBrokers(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
-	fit := n.brokersWithStatus(ctx, ids, func(s *admin.BrokerStatus) bool { return s.Fitness() <= healthcheck.Joining })
+	fit := n.brokersWithStatus(ctx, ids, func(s *report.BrokerStatus) bool { return s.Fitness() <= healthcheck.Joining })
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
 }
 
 // brokersWithStatus requests the status of the given brokers in parallel, and returns those that reply with a
 // status for which the predicate `is` returns true.
-func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is func(*admin.BrokerStatus) bool) []kafka.BrokerID {
+func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is func(*report.BrokerStatus) bool) []kafka.BrokerID {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
 	are := make([]bool, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {
 		all.Go(func() {
-			var status admin.BrokerStatus
-			body, err := reporter{node: n}.ReportOf(ctx, id, "/v1/status")
-			if err != nil || json.Unmarshal(body, &status) != nil {
-				return
-			}
-			are[i] = is(&status)
+			status, err := report.StatusRoute.Read(ctx, peerReports{n, id})
+			are[i] = err == nil && is(&status)
 		})
 	}
 	all.Wait()

@@ -4,17 +4,17 @@ import (
 	"context"
 
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // traffic returns the broker's throughput counters without touching any partition. It returns zero values while the
 // broker is starting.
-func (n *Node) traffic() admin.Traffic {
+func (n *Node) traffic() report.Traffic {
 	if !n.built.Load() {
-		return admin.Traffic{}
+		return report.Traffic{}
 	}
 	totals, disk := &n.broker.Totals, n.dir.Stats()
-	return admin.Traffic{Started: n.started.UnixMilli(), Up: n.o.Env.Clock.Since(n.started).Milliseconds(),
+	return report.Traffic{Started: n.started.UnixMilli(), Up: n.o.Env.Clock.Since(n.started).Milliseconds(),
 		RecordsIn: totals.RecordsIn.Load(), BytesIn: totals.BytesIn.Load(), BytesOut: totals.BytesOut.Load(),
 		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.api.Stats().Acks.Read()}
 }
@@ -23,7 +23,7 @@ func (n *Node) traffic() admin.Traffic {
 // without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter.
 func (n *Node) sampleTraffic(ctx context.Context) {
 	n.sampleLoad()
-	for clock.Wait(ctx, n.o.Env.Clock, admin.TrafficStep, nil) {
+	for clock.Wait(ctx, n.o.Env.Clock, report.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())
 		n.sampleLoad()
 	}

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // manyPartitions is the partition count above which the health check and the console do not request all partitions
@@ -56,8 +56,8 @@ func plannedArrivals(p meta.Partition) []kafka.BrokerID {
 
 // unsettledOf lists up to `most` partitions that are offline, below min ISR or under-replicated, in order of topic
 // and index. If there are more, it lists the most severe and counts the rest.
-func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) admin.Unsettled {
-	u := admin.Unsettled{Topics: len(topics), Listed: []admin.UnsettledPartition{}}
+func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) report.Unsettled {
+	u := report.Unsettled{Topics: len(topics), Listed: []report.UnsettledPartition{}}
 	// `room` first counts the partitions with each shortfall. It is then reduced to the number of such partitions
 	// that may be listed.
 	var room [lacksNothing + 1]int
@@ -84,7 +84,7 @@ func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) admi
 			case l == lacksNothing:
 			case room[l] > 0:
 				room[l]--
-				u.Listed = append(u.Listed, admin.UnsettledPartition{Topic: t.Name, Index: p.Index, Leader: p.Leader, Replicas: p.Replicas,
+				u.Listed = append(u.Listed, report.UnsettledPartition{Topic: t.Name, Index: p.Index, Leader: p.Leader, Replicas: p.Replicas,
 					ISR: p.ISR, MinISR: p.MinISR, Arriving: plannedArrivals(p)})
 			default:
 				countUnlisted(&u.Unlisted, l, isShort)
@@ -94,7 +94,7 @@ func unsettledOf(topics []*meta.Topic, absent healthcheck.Absent, most int) admi
 	return u
 }
 
-func countUnlisted(u *admin.Unlisted, l shortfall, isShort bool) {
+func countUnlisted(u *report.Unlisted, l shortfall, isShort bool) {
 	u.Partitions++
 	if l == lacksLeader {
 		u.Leaderless++

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -15,6 +16,7 @@ import (
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 // summary is a picture of the broker for the admin door, without its partitions, groups and transactions.
@@ -50,8 +52,8 @@ func (n *Node) outline(image *meta.Image) admin.View {
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
-		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID), Machine: n.o.Config.Machine}
-	v.Losses = func() admin.LossLedger { return lossLedger(image) }
+		Members: n.members(image), Facts: n.facts()}
+	v.Losses = func() report.LossLedger { return lossLedger(image) }
 	v.Signs.HasEvidence = n.signs.HasEvidence()
 	v.Archive = n.archiver.Summary(image)
 	for range image.ClusterLinks() {
@@ -67,6 +69,15 @@ func (n *Node) outline(image *meta.Image) admin.View {
 	v.Demoted, v.Network.RoundTrip = image.IsDemoted(id.NodeID), n.life.Delays.RoundTrip()
 	n.fillStorage(&v)
 	return v
+}
+
+// facts returns what the running broker states about itself. It must take no lock of a partition, because it is also
+// called while the disk hangs. The method summary adds the peer links and the lag of a demoted broker.
+func (n *Node) facts() brokerfacts.Facts {
+	return brokerfacts.Facts{
+		Machine:        n.o.Config.Machine,
+		AccessSettings: accessSettings(n.o.Config, n.dir.Identity().ClusterID),
+	}
 }
 
 // view is the whole picture.
@@ -125,7 +136,7 @@ func (n *Node) viewOfStart() admin.View {
 		reason = *waits
 	}
 	return admin.View{Broker: who.Broker, ClusterID: who.Cluster.String(), Version: n.o.Version, Started: n.started,
-		Checks: []admin.Check{{Name: "serving", Reason: reason}}, Machine: n.o.Config.Machine}
+		Checks: []admin.Check{{Name: "serving", Reason: reason}}, Facts: brokerfacts.Facts{Machine: n.o.Config.Machine}}
 }
 
 func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Partition {
@@ -138,9 +149,9 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 	if f := state.Forced; f != nil {
 		forced = &admin.Forced{LeaderEpoch: f.LeaderEpoch, Cut: f.Cut, At: f.At, Reason: f.Reason}
 	}
-	var givenUp []admin.GivenUp
+	var givenUp []report.GivenUp
 	for _, g := range p.Log().GivenUp() {
-		givenUp = append(givenUp, admin.GivenUp{From: g.From, To: g.To, At: g.At, Reason: g.Reason})
+		givenUp = append(givenUp, report.GivenUp{From: g.From, To: g.To, At: g.At, Reason: g.Reason})
 	}
 	compacted := p.Log().CompactionState()
 	return admin.Partition{
@@ -238,7 +249,7 @@ func (n *Node) fillRequests(v *admin.View) {
 		}
 	}
 	for _, w := range n.api.WeakClients() {
-		v.WeakClients = append(v.WeakClients, admin.WeakClient(w))
+		v.WeakClients = append(v.WeakClients, report.WeakClient(w))
 	}
 	for i := range v.Partitions {
 		v.WeakAcks.Zero += v.Partitions[i].WeakZero

@@ -2,17 +2,12 @@ package ops
 
 import (
 	"context"
-	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,14 +16,13 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/fanout"
-	"holdfast/internal/security/auth"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Door is the way to the routes of one member's admin listener, or why there is none.
 type Door struct {
 	Broker int32
-	why    string
+	err    error // err is why the member cannot be asked.
 	// Via is the broker on whose port for clients the member is asked. Nil: at its admin listener.
 	Via *kgo.Broker
 	// Older: it runs a version that answers only at its admin listener.
@@ -44,10 +38,10 @@ type Door struct {
 	// Cluster is the id that was given at that address; empty: none.
 	Cluster string
 	// members are who is registered, as it has told when the door was found.
-	members []admin.Member
+	members []report.Member
 	// unlisted is set for a member that clients are not told of: it is fenced, only a controller, or
 	// lacks their listener.
-	unlisted *admin.Member
+	unlisted *report.Member
 	// took is how long it took the console to find the door open. It waits that much longer for answers there.
 	took time.Duration
 }
@@ -64,7 +58,7 @@ func (d Door) URL() string {
 }
 
 // IsShut reports whether the member cannot be asked.
-func (d Door) IsShut() bool { return d.why != "" }
+func (d Door) IsShut() bool { return d.err != nil }
 
 // The bounds of asking brokers for what Kafka's protocol does not tell. A broker
 // that is paused never answers; a command waits for it no longer than this.
@@ -77,11 +71,6 @@ const (
 	// needs 2 s would miss every try of 1.5 s.
 	slowDoorMax = 3 * DoorAnswerMax
 )
-
-// Late is why the console has no answer of a broker that it has not given up on yet.
-const Late = "it has not answered in time: it may only be busy"
-
-const StatusRoute = "/v1/status"
 
 // Doors finds the way to each of the brokers. Those that are not Holdfast's are left out.
 func (a *Conn) Doors(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails) []Door {
@@ -97,8 +86,8 @@ func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Bro
 	}
 	list := doorsWithin(ctx, a, adm, brokers, limit)
 	for i := range list {
-		if list[i].why == Late {
-			list[i].why = healthcheck.Paused
+		if errors.Is(list[i].err, ErrLate) {
+			list[i].err = healthcheck.ErrNoAnswer
 		}
 	}
 	return list
@@ -143,23 +132,21 @@ func (a *Conn) askedAs(ctx context.Context, b kadm.BrokerDetail) int32 {
 
 // findDoor tries the port for clients, and then looks for the admin listener.
 func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.BrokerDetail, member int32) *Door {
-	body, why := readViaClientPort(ctx, port, member, StatusRoute)
-	switch why {
-	case "":
-		status, why := statusOf(AnyBroker, body)
-		if why == "" && int32(status.Broker) != b.NodeID {
-			impostor := fmt.Sprintf("broker %d", status.Broker)
-			return &Door{Broker: b.NodeID, why: impostor + " answers at its address", impostor: impostor}
-		}
-		return &Door{Broker: b.NodeID, Via: port, why: why, Cluster: status.ClusterID, members: status.Members}
-	case olderVersion, healthcheck.Paused: // a broker of another make may not know the request at all
+	status, err := report.StatusRoute.Read(ctx, memberVia{member, port})
+	switch {
+	case err == nil && int32(status.Broker) != b.NodeID:
+		impostor := fmt.Sprintf("broker %d", status.Broker)
+		return &Door{Broker: b.NodeID, err: errors.New(impostor + " answers at its address"), impostor: impostor}
+	case err == nil, errors.Is(err, report.ErrMalformed):
+		return &Door{Broker: b.NodeID, Via: port, err: err, Cluster: status.ClusterID, members: status.Members}
+	case errors.Is(err, ErrOlderVersion), errors.Is(err, healthcheck.ErrNoAnswer): // a broker of another make may not know the request
 		d := listenerOf(ctx, adm, b)
 		if d != nil {
-			d.Older = why == olderVersion
+			d.Older = errors.Is(err, ErrOlderVersion)
 		}
 		return d
 	}
-	return &Door{Broker: b.NodeID, why: why}
+	return &Door{Broker: b.NodeID, err: err}
 }
 
 // listenerOf asks a broker where its admin listener is: that is the setting admin.listen. It is nil
@@ -167,11 +154,11 @@ func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.Br
 func listenerOf(ctx context.Context, adm *kadm.Client, b kadm.BrokerDetail) *Door {
 	configs, refused := adm.DescribeBrokerConfigs(ctx, b.NodeID) // who does not answer is not in it
 	if errors.Is(refused, kerr.ClusterAuthorizationFailed) {
-		return &Door{Broker: b.NodeID, why: notAllowed}
+		return &Door{Broker: b.NodeID, err: ErrDenied}
 	}
 	resource, err := configs.On(fmt.Sprint(b.NodeID), nil)
 	if err != nil || resource.Err != nil {
-		return &Door{Broker: b.NodeID, why: healthcheck.Paused}
+		return &Door{Broker: b.NodeID, err: healthcheck.ErrNoAnswer}
 	}
 	at := slices.IndexFunc(resource.Configs, func(c kadm.Config) bool { return c.Key == "admin.listen" })
 	if at < 0 || resource.Configs[at].Value == nil {
@@ -179,12 +166,9 @@ func listenerOf(ctx context.Context, adm *kadm.Client, b kadm.BrokerDetail) *Doo
 	}
 	listen := *resource.Configs[at].Value
 	d := &Door{Broker: b.NodeID, encrypted: strings.HasPrefix(listen, "https://")}
-	d.Address, d.why = doorAddress(listen, b.Host, func(host string) bool { return isHere(ctx, host) })
+	d.Address, d.err = doorAddress(listen, b.Host, func(host string) bool { return isHere(ctx, host) })
 	return d
 }
-
-// isFenced is why a member is not asked.
-const isFenced = "it is down, or has not caught up"
 
 // WithUnlisted adds a door for every other member that one of the brokers knows. That broker passes
 // the questions on.
@@ -197,7 +181,7 @@ func WithUnlisted(list []Door) []Door {
 			}
 			d := Door{Broker: int32(m.ID), Via: through.Via, unlisted: &m}
 			if m.Fenced && !m.Hangs {
-				d.why = isFenced
+				d.err = errFenced
 			}
 			all = append(all, d)
 		}
@@ -207,23 +191,23 @@ func WithUnlisted(list []Door) []Door {
 
 // doorAddress is where a client reaches an admin listener that is bound to listen,
 // of a broker that clients know as host. isHere tells whether that is this machine.
-func doorAddress(listen, host string, isHere func(string) bool) (address, why string) {
+func doorAddress(listen, host string, isHere func(string) bool) (address string, _ error) {
 	listen = strings.TrimPrefix(strings.TrimPrefix(listen, "https://"), "http://")
 	bound, port, err := net.SplitHostPort(listen)
 	switch {
 	case listen == "":
-		return "", "it has no admin listener"
+		return "", errors.New("it has no admin listener")
 	case err != nil || port == "0":
-		return "", fmt.Sprintf("admin.listen=%s has no port", listen)
+		return "", fmt.Errorf("admin.listen=%s has no port", listen)
 	}
 	ip, err := netip.ParseAddr(bound)
 	switch {
 	case bound == "", err == nil && ip.IsUnspecified():
-		return net.JoinHostPort(host, port), ""
+		return net.JoinHostPort(host, port), nil
 	case (err == nil && ip.IsLoopback() || bound == "localhost") && !isHere(host):
-		return "", fmt.Sprintf("its admin listener %s can be reached only from its own machine", listen)
+		return "", fmt.Errorf("its admin listener %s can be reached only from its own machine", listen)
 	}
-	return listen, ""
+	return listen, nil
 }
 
 func IsLoopback(host string) bool {
@@ -231,106 +215,5 @@ func IsLoopback(host string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// AskDoors asks all doors at once for a path and gives each answer to take, one
-// after another: the answer as JSON, or why there is none.
-func AskDoors(ctx context.Context, list []Door, path string, take func(d Door, body []byte, why string)) {
-	var wg fanout.Group
-	var mu sync.Mutex
-	for _, d := range list {
-		wg.Go(func() {
-			body, why := []byte(nil), d.why
-			if why == "" {
-				body, why = askDoor(ctx, d, path)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			take(d, body, why)
-		})
-	}
-	wg.Wait()
-}
-
-func askDoor(ctx context.Context, d Door, path string) (body []byte, why string) {
-	if d.Via != nil {
-		ctx, cancel := context.WithTimeout(ctx, reportMax+d.took)
-		defer cancel()
-		return readViaClientPort(ctx, d.Via, d.Broker, path)
-	}
-	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
-	defer cancel()
-	address := d.Address
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, d.URL()+path, nil)
-	if err != nil {
-		return nil, err.Error()
-	}
-	resp, err := d.login.Do(req)
-	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		return nil, fmt.Sprintf("the certificate of its admin listener %s is not trusted: %v", address, err)
-	}
-	if refused, is := errors.AsType[*auth.RefusedError](err); is {
-		return nil, "its admin listener " + address + ": " + refused.Error()
-	}
-	if err != nil {
-		return nil, "its admin listener " + address + " does not answer"
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Sprintf("its admin listener %s answers %s%s", address, resp.Status, HintForStatus(resp.StatusCode))
-	}
-	if body, err = io.ReadAll(io.LimitReader(resp.Body, doorAnswerBytesMax)); err != nil {
-		return nil, err.Error()
-	}
-	return body, ""
-}
-
-// BrokerStatuses asks each broker how it is.
-func BrokerStatuses(ctx context.Context, list []Door) (all map[int32]admin.BrokerStatus, silent map[int32]string) {
-	all, silent = map[int32]admin.BrokerStatus{}, map[int32]string{}
-	AskDoors(ctx, list, StatusRoute, func(d Door, body []byte, why string) {
-		var s admin.BrokerStatus
-		if why == "" {
-			s, why = statusOf(d.Broker, body)
-		}
-		if why != "" {
-			silent[d.Broker] = why
-			return
-		}
-		all[d.Broker] = s
-	})
-	return all, silent
-}
-
 // anyBroker, and the numbers below it, stand for whoever is at an address.
 const AnyBroker = -1
-
-// statusOf reads the status of a member. At an address on loopback, another one may have answered.
-func statusOf(member int32, body []byte) (s admin.BrokerStatus, why string) {
-	if json.Unmarshal(body, &s) != nil || len(s.Checks) == 0 {
-		return admin.BrokerStatus{}, "its admin listener answers something else"
-	}
-	if member > AnyBroker && int32(s.Broker) != member {
-		return admin.BrokerStatus{}, fmt.Sprintf("broker %d answers in its place", s.Broker)
-	}
-	return s, ""
-}
-
-// ReplicaStatuses asks each broker for its replicas of the topics.
-func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (all map[int32][]admin.PartitionStatus, silent map[int32]string) {
-	return replicasAt(ctx, list, admin.PartitionsRoute+admin.TopicsQuery(topics))
-}
-
-func replicasAt(ctx context.Context, list []Door, path string) (all map[int32][]admin.PartitionStatus, silent map[int32]string) {
-	all, silent = map[int32][]admin.PartitionStatus{}, map[int32]string{}
-	AskDoors(ctx, list, path, func(d Door, body []byte, why string) {
-		var s admin.PartitionStatuses
-		if why == "" && json.Unmarshal(body, &s) != nil {
-			why = "its admin listener answers something else"
-		}
-		if why != "" {
-			silent[d.Broker] = why
-			return
-		}
-		all[d.Broker] = s.Partitions
-	})
-	return all, silent
-}

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -21,9 +22,9 @@ func TestDoorAddress(t *testing.T) {
 		{"127.0.0.1:0", "127.0.0.1", "", "has no port"},
 		{"", "127.0.0.1", "", "no admin listener"},
 	} {
-		address, why := doorAddress(c.listen, c.host, func(host string) bool { return host == "here" || IsLoopback(host) })
-		if address != c.address || (why == "") != (c.why == "") || !strings.Contains(why, c.why) {
-			t.Errorf("admin.listen=%s of %s: %q, %q; want %q, %q", c.listen, c.host, address, why, c.address, c.why)
+		address, err := doorAddress(c.listen, c.host, func(host string) bool { return host == "here" || IsLoopback(host) })
+		if address != c.address || (err == nil) != (c.why == "") || !strings.Contains(fmt.Sprint(err), c.why) {
+			t.Errorf("admin.listen=%s of %s: %q, %v; want %q, %q", c.listen, c.host, address, err, c.address, c.why)
 		}
 	}
 }

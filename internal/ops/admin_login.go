@@ -115,19 +115,6 @@ func (l AdminLogin) doAsOperator(q *http.Request, conn net.Conn) (*http.Response
 	return got, nil
 }
 
-// HintForStatus returns advice to append to the error for an admin listener's HTTP status, or "" if there is none.
-func HintForStatus(status int) string {
-	switch status {
-	case http.StatusBadRequest:
-		return "; a listener with TLS answers so to plain HTTP: name it as https://HOST:PORT"
-	case http.StatusUnauthorized:
-		return "; log in with a user of the cluster, over TLS (admin.listen=https://HOST:PORT) unless it is on this machine"
-	case http.StatusForbidden:
-		return "; only users who may describe the cluster can read it"
-	}
-	return ""
-}
-
 func ConnectionOf(c net.Conn) auth.Connection {
 	return auth.ConnectionOf(c.LocalAddr().String(), c.RemoteAddr().String())
 }

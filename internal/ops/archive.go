@@ -11,13 +11,13 @@ import (
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Archive fetches the status of the cluster's backups and restores. The error is ErrNoSuchReport if the broker does
 // not support archives.
 func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error) {
-	err = readAnyReport(ctx, a, admin.ArchiveRoute, &status)
+	status, err = report.ArchiveRoute.Read(ctx, a)
 	return status, explainNoArchive(a, err)
 }
 

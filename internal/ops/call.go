@@ -24,7 +24,15 @@ func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(tag, kbin.AppendCompactBytes(nil, text))
-	err = requestReport(ctx, longTimeout{to}, q, &answer)
+	resp, err := q.RequestWith(ctx, longTimeout{to})
+	if err != nil {
+		return answer, err
+	}
+	body, err := reportBody(resp)
+	if err != nil {
+		return answer, err
+	}
+	err = json.Unmarshal(body, &answer)
 	return answer, err
 }
 

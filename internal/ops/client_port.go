@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,46 +13,93 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/report"
 )
 
-// These are reasons why a node returns no report through the Kafka listener. healthcheck.Paused is a further
-// reason.
-const (
-	notAllowed   = "this login may not ask"
-	olderVersion = "it runs an older version"
-)
+// ErrNoSuchReport means that a broker does not support the requested admin route or call.
+var ErrNoSuchReport = errors.New("it runs an older version, or is not Holdfast")
 
-// readViaClientPort reads an admin route of the node `member` through the Kafka listener of the broker `via`, which
-// forwards the request if it is not that node. On failure, `why` has the reason.
-func readViaClientPort(ctx context.Context, via *kgo.Broker, member int32, route string) (body []byte, why string) {
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, route))
-	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, member))
-	got, err := via.RetriableRequest(ctx, q)
+// FetchReport implements report.Source for the routes that any broker can serve. The client skips brokers that are down.
+func (a *Conn) FetchReport(ctx context.Context, path string) ([]byte, error) {
+	return a.At(a.Client).FetchReport(ctx, path)
+}
+
+// At returns the source for the reports of whichever broker receives the requests that are sent to `broker`.
+func (a *Conn) At(broker kmsg.Requestor) report.Source { return kafkaListener{broker, a.Target} }
+
+type kafkaListener struct {
+	broker kmsg.Requestor
+	target string // target names the cluster in error messages.
+}
+
+// FetchReport implements report.Source.
+func (l kafkaListener) FetchReport(ctx context.Context, path string) ([]byte, error) {
+	answer, err := reportRequest(AnyBroker, path).RequestWith(ctx, l.broker)
 	if err != nil {
-		return nil, healthcheck.Paused
+		return nil, err
+	}
+	body, err := reportBody(answer)
+	if errors.Is(err, ErrNoSuchReport) {
+		path, _, _ = strings.Cut(path, "?")
+		return nil, failure.WithFix(fmt.Errorf("a broker at %s does not serve the report %s: %w", l.target, path, err),
+			"`holdfast upgrade-check` shows whether the brokers need an upgrade.")
+	}
+	return body, err
+}
+
+// memberVia is the source for one member's reports through the Kafka listener of the broker `via`, which forwards the
+// request if it is not that member.
+type memberVia struct {
+	member int32
+	via    *kgo.Broker
+}
+
+// FetchReport implements report.Source. Its errors are worded to follow the member's name.
+func (m memberVia) FetchReport(ctx context.Context, path string) ([]byte, error) {
+	got, err := m.via.RetriableRequest(ctx, reportRequest(m.member, path))
+	if err != nil {
+		return nil, healthcheck.ErrNoAnswer
 	}
 	answer := got.(*kmsg.DescribeClusterResponse)
-	switch err := kerr.ErrorForCode(answer.ErrorCode); {
+	body, err := reportBody(answer)
+	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return nil, notAllowed
-	case errors.Is(err, kerr.UnsupportedVersion):
-		return nil, olderVersion
+		return nil, ErrDenied
+	case errors.Is(err, ErrNoSuchReport):
+		return nil, ErrOlderVersion
 	case err != nil:
-		return nil, fmt.Sprintf("its report failed: %s", display.Clean(display.Deref(answer.ErrorMessage)))
+		return nil, fmt.Errorf("its report failed: %s", display.Clean(display.Deref(answer.ErrorMessage)))
 	}
+	return body, nil
+}
+
+func reportRequest(member int32, path string) *kmsg.DescribeClusterRequest {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, path))
+	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, member))
+	return q
+}
+
+// unknownRoute occurs in the error message of a broker that does not have a route. The response has no error code for that.
+const unknownRoute = "status 404"
+
+// reportBody returns the JSON in the response to a report request or a call.
+func reportBody(answer *kmsg.DescribeClusterResponse) (body []byte, _ error) {
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == wire.ReportTag {
 			body = (&kbin.Reader{Src: value}).CompactBytes()
 		}
 	})
-	if len(body) == 0 {
-		return nil, olderVersion
+	message := display.Deref(answer.ErrorMessage)
+	switch err := kerr.ErrorForCode(answer.ErrorCode); {
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		return nil, &BrokerError{err, message}
+	case errors.Is(err, kerr.UnsupportedVersion), strings.Contains(message, unknownRoute), err == nil && len(body) == 0:
+		return nil, ErrNoSuchReport
+	case err != nil:
+		return nil, errors.New(display.Detailed(err, message))
 	}
-	return body, ""
+	return body, nil
 }
-
-// IsNotAllowed reports whether the failure reason `why` from an admin endpoint means that the user lacks
-// permission.
-func IsNotAllowed(why string) bool { return why == notAllowed }

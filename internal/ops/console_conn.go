@@ -2,9 +2,7 @@ package ops
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"time"
@@ -15,7 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // unpackedMax limits the memory for decompressing a batch that the console reads only for a record's timestamp. The
@@ -66,23 +64,22 @@ func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 	switch {
 	case !d.IsShut():
 		d.took = a.Clock.Since(began)
-	case d.why == healthcheck.Paused && ctx.Err() != nil:
-		d.why = Late
+	case errors.Is(d.err, healthcheck.ErrNoAnswer) && ctx.Err() != nil:
+		d.err = ErrLate
 	}
 	return d
 }
 
 func endpointVia(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
-	body, why := readViaClientPort(ctx, via, b.NodeID, admin.IntroductionRoute)
-	if why != "" {
-		return &Door{Broker: b.NodeID, why: why, Older: why == olderVersion}
+	said, err := report.IntroductionRoute.Read(ctx, memberVia{b.NodeID, via})
+	if err != nil {
+		return &Door{Broker: b.NodeID, err: err, Older: errors.Is(err, ErrOlderVersion)}
 	}
-	var said admin.Introduction
-	if json.Unmarshal(body, &said) != nil || said.ClusterID == "" {
-		return &Door{Broker: b.NodeID, Via: via, why: "its admin listener answers something else"}
+	if said.ClusterID == "" {
+		return &Door{Broker: b.NodeID, Via: via, err: report.ErrMalformed}
 	}
-	if int32(said.Broker) != b.NodeID {
-		return &Door{Broker: b.NodeID, Via: via, why: fmt.Sprintf("broker %d answers in its place", said.Broker)}
+	if err := checkSender(b.NodeID, said.Broker); err != nil {
+		return &Door{Broker: b.NodeID, Via: via, err: err}
 	}
 	return &Door{Broker: b.NodeID, Via: via, Cluster: said.ClusterID, members: said.Members}
 }

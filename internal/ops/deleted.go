@@ -9,21 +9,19 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Deletions fetches the list of deleted topics that can still be undeleted. The error is ErrNoSuchReport if the
 // cluster does not support undeleting.
-func Deletions(ctx context.Context, a *Conn) (d reassignment.Deletions, err error) {
-	err = readAnyReport(ctx, a, admin.DeletedRoute, &d)
-	return d, err
+func Deletions(ctx context.Context, a *Conn) (reassignment.Deletions, error) {
+	return report.DeletedRoute.Read(ctx, a)
 }
 
 // DeletionPolicy is like Deletions but omits the list of topics. The result says whether, and for how long, a topic
 // deleted at this moment would be kept.
-func DeletionPolicy(ctx context.Context, a *Conn) (d reassignment.Deletions, err error) {
-	err = readAnyReport(ctx, a, admin.DeletedRoute+"?topics=0", &d)
-	return d, err
+func DeletionPolicy(ctx context.Context, a *Conn) (reassignment.Deletions, error) {
+	return report.DeletedRoute.With("?topics=0").Read(ctx, a)
 }
 
 // Undeletion is a request to restore the deleted topic with the id ID under the name Name.

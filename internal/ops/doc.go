@@ -24,7 +24,9 @@
 //	survey_replicas.go    the state of each replica, for `can-stop` and `upgrade-check`
 //	survey_bootstrap.go   detecting bootstrap addresses that belong to different clusters
 //	advertised.go         detecting brokers that advertise a wrong address
-//	admin_doors.go        finding and querying the brokers' admin endpoints (Door)
+//	admin_doors.go        finding the brokers' admin endpoints (Door)
+//	member_reports.go     reading an admin route from each member, and the errors of that
+//	admin_listener.go     reading admin routes over HTTP
 //	client_port.go        reading admin routes through the Kafka listener
 //	relay.go              asking a broker that refuses clients through another broker
 //	connections.go        the open connections of all brokers

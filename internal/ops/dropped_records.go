@@ -10,15 +10,16 @@ import (
 
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 // Producers fetches the producers that match the filter, with their errors, and the clients that are throttled or ask
 // for a missing topic. The error is ErrNoSuchReport if no broker tracks producer errors.
 func Producers(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
 	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
-		return ReadReport(ctx, a, broker, admin.ProducersRoute+"?"+of.Query().Encode(), &r)
+		r, err = report.ProducersRoute.With("?"+of.Query().Encode()).Read(ctx, a.At(broker))
+		return err
 	})
 	return r, err
 }

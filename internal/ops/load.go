@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"holdfast/internal/cluster/loadmeter"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // TryLoad fetches the traffic and disk usage of the cluster. It returns nil if they cannot be read in a short time,
@@ -20,8 +20,8 @@ func BalancesContinuously(ctx context.Context, a *Conn) bool {
 func tryLoad(ctx context.Context, a *Conn, query string) *loadmeter.Status {
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	var s loadmeter.Status
-	if readAnyReport(ctx, a, admin.LoadRoute+query, &s) != nil {
+	s, err := report.LoadRoute.With(query).Read(ctx, a)
+	if err != nil {
 		return nil
 	}
 	return &s

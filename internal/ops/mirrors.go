@@ -11,13 +11,13 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Mirrors fetches the status of the named mirror link, or of all links if `name` is empty. The error is
 // ErrNoSuchReport if the broker does not support mirroring.
 func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, err error) {
-	err = readAnyReport(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
+	all, err = report.MirrorsRoute.With("?link="+url.QueryEscape(name)).Read(ctx, a)
 	return all, explainNoLinks(a, err)
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Reassignments holds the ongoing partition reassignments, by topic and partition. A nil map is valid and contains
@@ -48,7 +48,7 @@ func ListReassignments(ctx context.Context, broker kmsg.Requestor) (Reassignment
 
 // autoAddedReplicas returns the replicas being added by a reassignment that the cluster planned itself.
 // Reassignments started by an operator are excluded, because scripts wait for those with `cluster health --wait`.
-func autoAddedReplicas(p admin.PartitionStatus) []kafka.BrokerID {
+func autoAddedReplicas(p report.PartitionStatus) []kafka.BrokerID {
 	if !p.Planned {
 		return nil
 	}

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,7 +26,7 @@ func (a *Conn) relayUnanswered(ctx context.Context, endpoints []Door, brokers ka
 	var wg fanout.Group
 	for _, b := range brokers {
 		i := slices.IndexFunc(endpoints, func(d Door) bool { return d.Broker == b.NodeID })
-		if i < 0 || endpoints[i].why != healthcheck.Paused {
+		if i < 0 || !errors.Is(endpoints[i].err, healthcheck.ErrNoAnswer) {
 			continue
 		}
 		d := &endpoints[i]
@@ -36,7 +37,7 @@ func (a *Conn) relayUnanswered(ctx context.Context, endpoints []Door, brokers ka
 			ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 			defer cancel()
 			if found := endpointVia(ctx, via, b); !found.IsShut() {
-				d.why, d.Via, d.Cluster, d.members, d.relayed = "", via, found.Cluster, found.members, true
+				d.err, d.Via, d.Cluster, d.members, d.relayed = nil, via, found.Cluster, found.members, true
 			}
 		})
 	}

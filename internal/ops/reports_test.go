@@ -4,10 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"holdfast/internal/serving/report"
 )
 
 func TestReadReport_NamesTheMissingReport(t *testing.T) {
-	err := ReadReport(t.Context(), &Conn{Target: "b:1"}, saysNothing{}, "/v1/deleted?topics=0", new(any))
+	_, err := report.DeletedRoute.With("?topics=0").Read(t.Context(), (&Conn{Target: "b:1"}).At(saysNothing{}))
 	if !errors.Is(err, ErrNoSuchReport) || !strings.Contains(err.Error(), "does not serve the report /v1/deleted:") {
 		t.Errorf("got %v", err)
 	}

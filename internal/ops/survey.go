@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // StillUnresponsive probes the bootstrap addresses that the command skipped as unresponsive, and returns the
@@ -74,11 +74,11 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 type survey struct {
 	healthcheck.Cluster
 	endpoints       []Door // endpoints holds the nodes' admin endpoints, for further queries.
-	Statuses        map[int32]admin.BrokerStatus
+	Statuses        map[int32]report.BrokerStatus
 	config          ClientConfig // config is the command's client configuration, or zero if the Conn has none.
 	ReplicasChanged bool         // ReplicasChanged is true if a reassignment started or ended during the survey.
 	// Unsettled summarises the unhealthy partitions. It is set only for a large cluster.
-	Unsettled admin.Unsettled
+	Unsettled report.Unsettled
 }
 
 // Members queries the status of all brokers and controllers, and returns a survey without partitions. `silent`
@@ -86,13 +86,13 @@ type survey struct {
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
 	s := &survey{Cluster: healthcheck.Cluster{NoController: m.Controller < 0}}
 	s.endpoints = WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
-	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why != healthcheck.Paused })
+	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return !errors.Is(d.err, healthcheck.ErrNoAnswer) })
 	s.Foreign = !answered && len(s.endpoints) < len(m.Brokers)
 	registered, err := a.askRegistered(ctx)
 	if err != nil && !s.Foreign && !slices.ContainsFunc(s.endpoints, func(d Door) bool { return len(d.members) > 0 }) {
 		s.Unanswered = append(s.Unanswered, "the cluster has not said which brokers are registered: "+display.Clean(err.Error()))
 	}
-	var why map[int32]string
+	var why map[int32]error
 	s.Statuses, why = BrokerStatuses(ctx, s.endpoints)
 	for _, b := range registered {
 		if !b.IsFenced {
@@ -114,10 +114,10 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		}
 		x := s.brokerFromStatus(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
-		if x.Silent != "" || x.Relayed {
+		if x.Silent != nil || x.Relayed {
 			x.Listens = a.listens(x.Address)
 		}
-		if x.Silent != "" && !x.Listens {
+		if x.Silent != nil && !x.Listens {
 			x.UnadvertisedAddress = a.unnamed(ctx, m.Brokers)
 		}
 		s.Brokers = append(s.Brokers, x)
@@ -144,12 +144,15 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 	answering := slices.DeleteFunc(slices.Clone(brokers), func(b kadm.BrokerDetail) bool {
 		is := slices.Contains(silent, Address(b.Host, b.Port))
 		if is {
-			quiet, skipped = append(quiet, Door{Broker: b.NodeID, why: healthcheck.Paused}), append(skipped, b)
+			quiet, skipped = append(quiet, Door{Broker: b.NodeID, err: healthcheck.ErrNoAnswer}), append(skipped, b)
 		}
 		return is
 	})
 	open := a.Doors(ctx, adm, answering)
-	if slices.ContainsFunc(open, func(d Door) bool { return d.why == healthcheck.Paused || d.why == Late || d.relayed }) {
+	unanswered := func(d Door) bool {
+		return errors.Is(d.err, healthcheck.ErrNoAnswer) || errors.Is(d.err, ErrLate) || d.relayed
+	}
+	if slices.ContainsFunc(open, unanswered) {
 		open = DoorsAgain(ctx, a, adm, answering) // Retry, because the broker may only have been busy.
 	}
 	all := append(open, quiet...)
@@ -159,23 +162,24 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 
 // brokerFromStatus builds a node's entry for the health check from its status report. `silent` is the reason why
 // the node sent no report, if any.
-func (s *survey) brokerFromStatus(id int32, silent string) (x healthcheck.Broker) {
+func (s *survey) brokerFromStatus(id int32, silent error) (x healthcheck.Broker) {
 	if status, ok := s.Statuses[id]; ok {
 		x = BrokerOfStatus(status)
-	} else if silent == "" && !s.Foreign {
-		silent = "it does not answer as a Holdfast broker does"
+	} else if silent == nil && !s.Foreign {
+		silent = errors.New("it does not answer as a Holdfast broker does")
 	}
 	x.ID, x.Silent = kafka.BrokerID(id), silent
 	// The console connects through the links between brokers, so a failure says nothing about the address for clients.
-	x.Relayed = silent == "" &&
+	x.Relayed = silent == nil &&
 		slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.relayed && !d.login.forConsole })
-	x.Older = silent == olderVersion || slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.Older })
+	x.Older = errors.Is(silent, ErrOlderVersion) ||
+		slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.Older })
 	return x
 }
 
 // addUnlisted adds the nodes that are missing from the client's metadata and are known only from other brokers'
 // reports.
-func (s *survey) addUnlisted(silent map[int32]string) {
+func (s *survey) addUnlisted(silent map[int32]error) {
 	for _, d := range s.endpoints {
 		m := d.unlisted
 		if m == nil || s.member(m.ID) != nil {
@@ -260,7 +264,7 @@ func (s *survey) shouldRecheckVoters() bool {
 	}
 	return slices.ContainsFunc(s.Controllers, func(x healthcheck.Controller) bool {
 		b := s.member(x.ID)
-		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == "")
+		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == nil)
 	})
 }
 
@@ -283,15 +287,9 @@ func (s *survey) eligibleNonVoters() (idle int) {
 }
 
 // BrokerOfStatus converts a broker's own status report into the form that the health check uses.
-func BrokerOfStatus(s admin.BrokerStatus) healthcheck.Broker {
-	b := healthcheck.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
-	b.DemotedLag, b.Links, b.Machine = s.LeftOut, slices.Clone(s.BrokerLinks), display.Clean(s.Machine)
-	for i, l := range b.Links {
-		b.Links[i].StaleDNS = display.Clean(l.StaleDNS)
-	}
-	if s.Disk != nil {
-		b.ScrubAgeSeconds = s.Disk.ScrubAgeSeconds
-	}
+func BrokerOfStatus(s report.BrokerStatus) healthcheck.Broker {
+	b := healthcheck.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters),
+		Facts: s.Printable()}
 	for _, c := range s.Checks {
 		c.Reason = display.Clean(c.Reason)
 		b.Checks = append(b.Checks, healthcheck.Check(c))
@@ -343,7 +341,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	// The brokers know more topics: the user may not see them, or they are new.
 	hidden := len(topics) == 0 && s.Topics() > len(m.Topics)
 	if v := s.Evaluate(); hidden || !v.IsHealthy() {
-		s.addLeaderReports(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
+		s.addLeaderReports(ctx, report.PartitionsRoute.With(report.TopicsQuery(topics)), hidden)
 	}
 	return s, m, ctx.Err() // After a cancellation, brokers that seem unresponsive may never have been queried.
 }
@@ -354,7 +352,7 @@ func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metad
 	if a.Config != nil {
 		s.config = *a.Config
 	}
-	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.why == notAllowed }) {
+	if slices.ContainsFunc(s.endpoints, func(d Door) bool { return errors.Is(d.err, ErrDenied) }) {
 		return nil, errMayNotDescribe()
 	}
 	return s, nil
@@ -388,9 +386,9 @@ func (s *survey) Topics() (most int) {
 // addLeaderReports adds what only partition leaders know: whether writes are refused, which replicas are being
 // added, and the min ISR in effect, which is below the setting while the replication factor is being raised. If
 // `hidden` is true, it also adds the partitions that are missing from the metadata.
-func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool) {
-	said := map[kafka.TopicPartition]admin.PartitionStatus{}
-	statuses, silent := replicasAt(ctx, s.endpoints, route)
+func (s *survey) addLeaderReports(ctx context.Context, route report.Route[report.PartitionStatuses], hidden bool) {
+	said := map[kafka.TopicPartition]report.PartitionStatus{}
+	statuses, silent := replicasByBroker(ReadEach(ctx, s.endpoints, route))
 	faulty := map[kafka.TopicPartition][]healthcheck.Replica{}
 	for id, list := range statuses {
 		for _, p := range list {
@@ -424,7 +422,7 @@ func (s *survey) addLeaderReports(ctx context.Context, route string, hidden bool
 		return
 	}
 	for _, b := range s.Brokers {
-		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced {
+		if why := silent[int32(b.ID)]; why != nil && b.Silent == nil && !b.Fenced {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its partitions: %s", b.ID, why))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // A survey waits for all brokers to apply the newest metadata, because the client may query any of them. A broker
@@ -61,14 +61,14 @@ func (s *survey) awaitMetadata(ctx context.Context, now clock.Clock, brokers []i
 
 // appliedBy returns the metadata offset up to which a broker has applied changes. Older brokers report only the
 // committed offset, which is used instead.
-func appliedBy(s admin.BrokerStatus) kafka.Offset {
+func appliedBy(s report.BrokerStatus) kafka.Offset {
 	return cmp.Or(s.Quorum.Applied, s.Quorum.Committed)
 }
 
 // addUnappliedDemotion adds a "demoted" health check for each broker whose disk is so slow that the broker has not
 // yet stored the metadata record of its own demotion.
 func (s *survey) addUnappliedDemotion() {
-	var newest admin.BrokerStatus
+	var newest report.BrokerStatus
 	for _, status := range s.Statuses {
 		if appliedBy(status) > appliedBy(newest) {
 			newest = status

@@ -3,7 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // IsLarge reports whether the cluster has too many partitions to query all at once, according to the first seed
@@ -24,9 +24,8 @@ func (a *Conn) IsLarge(ctx context.Context) bool {
 		return false
 	}
 	for _, seed := range a.Client.SeedBrokers() {
-		var said admin.Introduction
 		asking, cancel := context.WithTimeout(ctx, DoorAnswerMax)
-		err := ReadReport(asking, a, seed, admin.IntroductionRoute, &said)
+		said, err := report.IntroductionRoute.Read(asking, a.At(seed))
 		cancel()
 		if err == nil {
 			return said.Large
@@ -36,7 +35,7 @@ func (a *Conn) IsLarge(ctx context.Context) bool {
 }
 
 // SurveyAll is like Survey for all topics. If `large` is true, the result includes only the partitions that a
-// broker lists as unhealthy (see admin.Unsettled) and the partitions that refuse writes.
+// broker lists as unhealthy (see report.Unsettled) and the partitions that refuse writes.
 func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*survey, kadm.Metadata, error) {
 	if !large {
 		return a.Survey(ctx, adm)
@@ -54,8 +53,8 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 		s.awaitMetadata(ctx, a.Clock, m.Brokers.NodeIDs())
 	}
 	s.checkBrokerList(ctx, a, m)
-	if why := s.readFromNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(healthcheck.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
-		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+why)
+	if s.Unsettled, err = s.readUnsettled(ctx); err != nil {
+		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+err.Error())
 	}
 	for _, p := range s.Unsettled.Listed {
 		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
@@ -65,33 +64,29 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))
 	}
 	if v := s.Evaluate(); !v.IsHealthy() {
-		s.addLeaderReports(ctx, admin.RefusingRoute, true)
+		s.addLeaderReports(ctx, report.RefusingRoute, true)
 	}
 	return s, m, ctx.Err()
 }
 
-// newestTriesMax is how many nodes readFromNewest tries.
+// newestTriesMax is how many nodes readUnsettled tries.
 const newestTriesMax = 3
 
-// readFromNewest reads an admin route from the node with the newest metadata, falling back to the next newest
-// nodes. It returns "" on success, and otherwise the reason for the last failure.
-func (s *survey) readFromNewest(ctx context.Context, route string, into any) (why string) {
+// readUnsettled reads the unhealthy partitions from the node with the newest metadata, falling back to the next newest
+// nodes. The error is that of the last node.
+func (s *survey) readUnsettled(ctx context.Context) (unsettled report.Unsettled, err error) {
 	endpoints := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
 	slices.SortStableFunc(endpoints, func(x, y Door) int {
 		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
 	})
-	why = "none answers"
+	route := report.UnsettledRoute.With(report.UnsettledQuery(healthcheck.AbsentOf(s.Brokers)))
+	err = errors.New("none answers")
 	for _, d := range endpoints[:min(len(endpoints), newestTriesMax)] {
-		var body []byte
-		if body, why = askDoor(ctx, d, route); why != "" {
-			continue
+		if unsettled, err = route.Read(ctx, d); err == nil {
+			break
 		}
-		if json.Unmarshal(body, into) == nil {
-			return ""
-		}
-		why = "its admin listener answers something else"
 	}
-	return why
+	return unsettled, err
 }
 
 // EachTopic calls `do` for each topic that the user may see, in name order. It pages through

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // SurveyStop collects the cluster state needed to decide whether the nodes in `stopping` can be stopped safely.
@@ -23,7 +23,7 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 	}
 	s.AddReplicas(ctx, stopping)
 	// Failures are ignored, because deleted topics never block a stop.
-	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{admin.DeletedTopics})
+	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{report.DeletedTopics})
 	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
 	return &s.Cluster, ctx.Err()
 }
@@ -34,7 +34,7 @@ func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	s.recheckLinks(ctx, stopping)
 	replicas, silent := ReplicaStatuses(ctx, s.endpoints, nil)
 	for _, b := range s.Brokers {
-		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
+		if why := silent[int32(b.ID)]; why != nil && b.Silent == nil && !b.Fenced && !slices.Contains(stopping, b.ID) {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its replicas: %s", b.ID, why))
 		}
 	}
@@ -48,24 +48,21 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 		_, answered := s.Statuses[d.Broker]
 		return !answered || slices.Contains(stopping, kafka.BrokerID(d.Broker))
 	})
-	AskDoors(ctx, staying, admin.RecheckRoute, func(d Door, body []byte, why string) {
-		var status admin.BrokerStatus
-		if why == "" {
-			status, why = statusOf(d.Broker, body)
-		}
-		switch b := s.member(kafka.BrokerID(d.Broker)); {
+	for _, r := range ReadEach(ctx, staying, report.RecheckRoute) {
+		err := cmp.Or(r.Err, checkSender(r.From.Broker, r.Value.Broker))
+		switch b := s.member(kafka.BrokerID(r.From.Broker)); {
 		case b == nil || b.Fenced:
-		case why == "":
-			b.Links = status.BrokerLinks
+		case err == nil:
+			b.BrokerLinks = r.Value.Printable().BrokerLinks
 		default:
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its links: %s", b.ID, why))
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its links: %v", b.ID, err))
 		}
-	})
+	}
 }
 
 // withReplicas merges the brokers' replica reports into the partitions `listed`. The result also includes
 // partitions that the user may not see in the metadata.
-func withReplicas(listed []healthcheck.Partition, reported map[int32][]admin.PartitionStatus) []healthcheck.Partition {
+func withReplicas(listed []healthcheck.Partition, reported map[int32][]report.PartitionStatus) []healthcheck.Partition {
 	type replica struct {
 		kafka.TopicPartition
 		broker kafka.BrokerID
@@ -113,9 +110,9 @@ func withReplicas(listed []healthcheck.Partition, reported map[int32][]admin.Par
 
 // deletedPartitions returns the partitions of deleted topics from the brokers' replica reports. It filters them
 // because an older broker may report other partitions as well.
-func deletedPartitions(reported map[int32][]admin.PartitionStatus) (list []healthcheck.Partition) {
+func deletedPartitions(reported map[int32][]report.PartitionStatus) (list []healthcheck.Partition) {
 	for _, p := range withReplicas(nil, reported) {
-		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, admin.DeletedTopics); p.Deleted {
+		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, report.DeletedTopics); p.Deleted {
 			list = append(list, p)
 		}
 	}

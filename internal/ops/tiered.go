@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // TieredTopics returns what the store has of each tiered topic, by topic id. The result is empty if the cluster does not
@@ -15,8 +15,8 @@ import (
 func TieredTopics(ctx context.Context, a *Conn) map[string]archivecall.TieredTopic {
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
-	var status archivecall.Status
-	if readAnyReport(ctx, a, admin.TieredRoute, &status) != nil || status.Tier == nil {
+	status, err := report.TieredRoute.Read(ctx, a)
+	if err != nil || status.Tier == nil {
 		return nil
 	}
 	byID := map[string]archivecall.TieredTopic{}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -77,7 +78,7 @@ func (w *World) unhealthy() string {
 func (n *node) status(b *meta.Broker) healthcheck.Broker {
 	s := healthcheck.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
 	if n.isDown() {
-		s.Silent = "nothing answers"
+		s.Silent = errors.New("nothing answers")
 		return s
 	}
 	s.NoController = n.quorum.Leader() == kafka.NoBroker

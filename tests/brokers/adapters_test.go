@@ -14,7 +14,7 @@ import (
 
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/logtest"
@@ -188,7 +188,7 @@ func (b *box) get(path string) (code int, body string) {
 
 func (b *box) open() (*rescue.Directory, error) { return b.withEnv().OpenDirectory() }
 
-func (b *box) status() (s admin.BrokerStatus) {
+func (b *box) status() (s report.BrokerStatus) {
 	b.f.t.Helper()
 	return b.broker().Status()
 }
@@ -267,7 +267,7 @@ func (f *flock) replicas(adm *kadm.Client, topic string) []int32 {
 	return f.cluster().Replicas(adm, topic)
 }
 
-func (f *flock) status(b *box, topic string) admin.PartitionStatus {
+func (f *flock) status(b *box, topic string) report.PartitionStatus {
 	f.t.Helper()
 	return f.cluster().PartitionStatus(b.broker(), topic)
 }

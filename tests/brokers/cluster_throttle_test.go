@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // TestCluster_DeathsWhileCopying: a partition moves away from its leader. The broker that
@@ -79,7 +79,7 @@ func TestCluster_DeathsWhileCopying(t *testing.T) {
 func (f *flock) throttleWarnings() (list []string) {
 	for _, b := range f.boxes {
 		_, body := (&rig{t: f.t, world: f.world}).getFromAt("operator", b.door(), "/v1/status")
-		var s admin.BrokerStatus
+		var s report.BrokerStatus
 		if err := json.Unmarshal([]byte(body), &s); err != nil {
 			f.t.Fatal(err)
 		}

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -22,11 +22,11 @@ func TestLevel12_Opens(t *testing.T) {
 		if m, err := brokertest.Metadata(c); err != nil || len(m.Topics) != 2 {
 			t.Errorf("topics %v, %v", m.Topics.Names(), err)
 		}
-		brokers := brokertest.ReportAs[reassignment.Status](t, c, 1, admin.MovesRoute).Brokers
+		brokers := brokertest.ReportAs[reassignment.Status](t, c, 1, report.MovesRoute.Path).Brokers
 		if len(brokers) != 2 || brokers[0].Stage != "staying" || brokers[1].Stage != "draining" {
 			t.Errorf("brokers %+v", brokers)
 		}
-		deleted := brokertest.ReportAs[reassignment.Deletions](t, c, 1, admin.DeletedRoute).Topics
+		deleted := brokertest.ReportAs[reassignment.Deletions](t, c, 1, report.DeletedRoute.Path).Topics
 		if len(deleted) != 1 || deleted[0].Topic != "orders" || !deleted[0].Reused {
 			t.Fatalf("deleted topics %+v", deleted)
 		}

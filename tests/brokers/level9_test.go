@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -41,8 +41,8 @@ func TestLevel9_Opens(t *testing.T) {
 // lossLedger returns one line for each entry of the loss ledger, the cluster's list of data losses.
 func lossLedger(r *brokertest.Standalone) (lines []string) {
 	r.T.Helper()
-	var ledger admin.LossLedger
-	if _, body := r.Get(admin.LossesRoute); json.Unmarshal([]byte(body), &ledger) != nil {
+	var ledger report.LossLedger
+	if _, body := r.Get(report.LossesRoute.Path); json.Unmarshal([]byte(body), &ledger) != nil {
 		r.T.Fatalf("losses: %s", body)
 	}
 	for _, x := range ledger.Entries {

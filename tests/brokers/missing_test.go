@@ -12,7 +12,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // TestMissingSegments: somebody freed the disk with rm on the only copy of a partition. The
@@ -106,9 +106,9 @@ func TestMissingSegments(t *testing.T) {
 }
 
 // givenUp is what the broker says that operators have given up of partition 0.
-func (r *rig) givenUp(topic string) []admin.GivenUp {
+func (r *rig) givenUp(topic string) []report.GivenUp {
 	r.t.Helper()
-	var s admin.PartitionStatuses
+	var s report.PartitionStatuses
 	if _, body := r.get("/v1/partitions?topic=" + topic); json.Unmarshal([]byte(body), &s) != nil || len(s.Partitions) != 1 {
 		r.t.Fatalf("partitions: %s", body)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
@@ -25,6 +26,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, by default `http://127.0.0.1:9644/metrics`. " +
@@ -68,10 +70,10 @@ func oneOfEverything() admin.View {
 		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true, Tier: &archivecall.TieredPartition{}}},
 		Requests:     []admin.Requests{{API: "Produce"}},
 		Certificates: []admin.Certificate{{Listener: "SSL"}},
-		Members:      []admin.Member{{ID: 2}},
-		BrokerLinks:  []reach.Link{{To: 2, State: reach.NoConnection}},
+		Members:      []report.Member{{ID: 2}},
+		Facts:        brokerfacts.Facts{BrokerLinks: []reach.Link{{To: 2, State: reach.NoConnection}}},
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
-		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
+		WeakClients:  []report.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },
 		Signs:        admin.DropStats{Totals: []drop.Entry{{}}},
@@ -85,7 +87,9 @@ func oneOfEverything() admin.View {
 		ArchiveWork:  archivecall.BrokerStatus{Tier: &archivecall.TierWork{}},
 		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &healthcheck.Transactions{},
-		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },
+		Losses: func() report.LossLedger {
+			return report.LossLedger{Entries: []report.Incident{{Cause: "records-lost"}}}
+		},
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/units"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const connectionsLong = `IDLE counts the connections without a request in the last minute. RECEIVED and SENT are the bytes
@@ -36,13 +36,13 @@ func connectionsCommand(a *app) *cobra.Command {
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast cluster connections\n  holdfast cluster connections --by address\n  holdfast cluster connections -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
-			if len(by) == 0 || slices.ContainsFunc(by, func(key string) bool { return !slices.Contains(admin.ConnectionKeys(), key) }) {
-				return failure.Usagef("--by: expected one or more of %s", strings.Join(admin.ConnectionKeys(), ", "))
+			if len(by) == 0 || slices.ContainsFunc(by, func(key string) bool { return !slices.Contains(report.ConnectionKeys(), key) }) {
+				return failure.Usagef("--by: expected one or more of %s", strings.Join(report.ConnectionKeys(), ", "))
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return listConnections(ctx, a, adm, by) })
 		})}
-	cmd.Flags().StringSliceVar(&by, "by", admin.ConnectionKeys(), "what the connections of one row have in common")
-	a.CompleteFlag(cmd, "by", cobra.FixedCompletions(admin.ConnectionKeys(), cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().StringSliceVar(&by, "by", report.ConnectionKeys(), "what the connections of one row have in common")
+	a.CompleteFlag(cmd, "by", cobra.FixedCompletions(report.ConnectionKeys(), cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -68,7 +68,7 @@ func listConnections(ctx context.Context, a *app, adm *kadm.Client, by []string)
 func connectionsText(all ops.Connections, by []string, wide bool) string {
 	type row struct {
 		broker string
-		admin.ConnectionGroup
+		report.ConnectionGroup
 	}
 	var totals, grid [][]any
 	var rows []row

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const demoteLong = `The broker hands over its leaderships, and leaves each ISR that still has min.insync.replicas, and
@@ -75,4 +75,4 @@ func demotionCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobr
 }
 
 // lacksDemotion reports whether a member is unfenced and runs a version that does not support demotion.
-func lacksDemotion(m admin.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }
+func lacksDemotion(m report.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"net/url"
@@ -16,7 +15,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const consoleLong = `While ACLs are not enforced, the link lets one browser in without a login. It works
@@ -85,19 +84,12 @@ func (q *consoleRun) print(ctx context.Context, adm *kadm.Client) error {
 }
 
 // fetchLink requests a console link through each bootstrap broker in turn, and returns the first that succeeds.
-func (q *consoleRun) fetchLink(ctx context.Context) (link admin.ConsoleLink, err error) {
+func (q *consoleRun) fetchLink(ctx context.Context) (link report.ConsoleLink, err error) {
 	for _, via := range q.Client.SeedBrokers() {
-		endpoints := []ops.Door{{Broker: q.broker, Via: via}}
-		ops.AskDoors(ctx, endpoints, admin.ConsoleLinkRoute, func(_ ops.Door, body []byte, why string) {
-			if why != "" {
-				err = fmt.Errorf("the broker gives no link to its console: %s", why)
-				return
-			}
-			err = json.Unmarshal(body, &link)
-		})
-		if err == nil {
+		if link, err = report.ConsoleLinkRoute.Read(ctx, ops.Door{Broker: q.broker, Via: via}); err == nil {
 			return link, nil
 		}
+		err = fmt.Errorf("the broker gives no link to its console: %w", err)
 	}
 	return link, failure.WithFix(err,
 		"With enforced ACLs, or on an older broker, no link is needed: open the address in admin.listen.")
@@ -105,7 +97,7 @@ func (q *consoleRun) fetchLink(ctx context.Context) (link admin.ConsoleLink, err
 
 // originOf returns the scheme, host and port of the console. If the console listens on a wildcard address, the
 // broker's advertised host is used.
-func originOf(ctx context.Context, adm *kadm.Client, link admin.ConsoleLink) (string, error) {
+func originOf(ctx context.Context, adm *kadm.Client, link report.ConsoleLink) (string, error) {
 	host, port, err := net.SplitHostPort(link.Listen)
 	if err != nil {
 		return "", fmt.Errorf("read the address of the console: %w", err)

@@ -7,20 +7,20 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // decommissionView is the result of one poll of a cluster whose controller carries out decommissions. Its methods
 // do no I/O.
 type decommissionView struct {
 	status  reassignment.Status // status comes from the controller. It omits members that hold no partitions.
-	members []admin.Member      // members comes from any broker, and may be stale.
+	members []report.Member     // members comes from any broker, and may be stale.
 	voters  []int32
 	named   []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }
 
-func (l decommissionView) member(id int32) *admin.Member {
-	if at := slices.IndexFunc(l.members, func(m admin.Member) bool { return int32(m.ID) == id }); at >= 0 {
+func (l decommissionView) member(id int32) *report.Member {
+	if at := slices.IndexFunc(l.members, func(m report.Member) bool { return int32(m.ID) == id }); at >= 0 {
 		return &l.members[at]
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // fiveBrokers returns a cluster with the voters 1, 2 and 5. Broker 5 is being decommissioned and has no replicas
@@ -15,7 +15,7 @@ import (
 func fiveBrokers() decommissionView {
 	l := decommissionView{voters: []int32{1, 2, 5}}
 	for id := kafka.BrokerID(1); id <= 5; id++ {
-		l.members = append(l.members, admin.Member{ID: id, MayVote: true})
+		l.members = append(l.members, report.Member{ID: id, MayVote: true})
 		l.status.Brokers = append(l.status.Brokers, reassignment.BrokerStatus{ID: id, Stage: "staying"})
 	}
 	l.status.Brokers[4].Stage = "leaving"

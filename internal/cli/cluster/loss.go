@@ -25,7 +25,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const lossLong = `Show and accept the entries of the loss ledger.
@@ -78,29 +78,29 @@ func (a *app) lossListCommand() *cobra.Command {
 
 // warnOfStaleOffsets warns about the effect on consumers' offsets if the entries include data loss or a deleted
 // topic. The user may not have seen that warning, if no Holdfast command caused the entry.
-func warnOfStaleOffsets(a *app, entries []admin.Incident) {
+func warnOfStaleOffsets(a *app, entries []report.Incident) {
 	if mayReuseOffsets(entries) {
 		a.Talk("%s", healthcheck.PositionsAfterLoss)
 	}
-	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Cause == meta.TopicDeleted.String() }) {
+	if slices.ContainsFunc(entries, func(x report.Incident) bool { return x.Cause == meta.TopicDeleted.String() }) {
 		a.Talk("%s", healthcheck.PositionsAfterDeletion)
 	}
 }
 
 // mayReuseOffsets reports whether new records may get the offsets of a loss among the entries. The offsets of lost
 // evicted records are never used again, even after an operator has given the records up.
-func mayReuseOffsets(entries []admin.Incident) bool {
-	isEvicted := func(x admin.Incident) bool { return x.Cause == meta.EvictedRecordsLost.String() }
-	var evicted []admin.IncidentRange
+func mayReuseOffsets(entries []report.Incident) bool {
+	isEvicted := func(x report.Incident) bool { return x.Cause == meta.EvictedRecordsLost.String() }
+	var evicted []report.IncidentRange
 	for _, x := range entries {
 		if isEvicted(x) {
 			evicted = append(evicted, x.Ranges...)
 		}
 	}
-	isElsewhere := func(r admin.IncidentRange) bool {
-		return !slices.ContainsFunc(evicted, func(e admin.IncidentRange) bool { return e.Topic == r.Topic && e.Partition == r.Partition })
+	isElsewhere := func(r report.IncidentRange) bool {
+		return !slices.ContainsFunc(evicted, func(e report.IncidentRange) bool { return e.Topic == r.Topic && e.Partition == r.Partition })
 	}
-	return slices.ContainsFunc(entries, func(x admin.Incident) bool {
+	return slices.ContainsFunc(entries, func(x report.Incident) bool {
 		if x.Cause == meta.RecordsDeclaredLost.String() && len(x.Ranges) > 0 {
 			return slices.ContainsFunc(x.Ranges, isElsewhere)
 		}
@@ -171,12 +171,12 @@ func (o lossAccept) run(ctx context.Context, a *app, adm *kadm.Client) error {
 	return err
 }
 
-func (o lossAccept) choose(entries []admin.Incident) (chosen []admin.Incident, err error) {
+func (o lossAccept) choose(entries []report.Incident) (chosen []report.Incident, err error) {
 	if o.all {
 		return openLosses(entries), nil
 	}
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(o.numbers))) {
-		at := slices.IndexFunc(entries, func(x admin.Incident) bool { return x.Number == number })
+		at := slices.IndexFunc(entries, func(x report.Incident) bool { return x.Number == number })
 		if at < 0 {
 			return nil, fmt.Errorf("the loss ledger has no entry %d, so nothing was accepted: see `holdfast loss list`", number)
 		}
@@ -202,13 +202,13 @@ func (x acceptedLoss) outcome() command.Outcome {
 	return o
 }
 
-func openLosses(entries []admin.Incident) []admin.Incident {
-	return slices.DeleteFunc(slices.Clone(entries), func(x admin.Incident) bool { return !x.Open })
+func openLosses(entries []report.Incident) []report.Incident {
+	return slices.DeleteFunc(slices.Clone(entries), func(x report.Incident) bool { return !x.Open })
 }
 
 // readLossLedger fetches the loss ledger from every broker and returns the copy of the broker with the newest
 // metadata.
-func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]admin.Incident, error) {
+func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]report.Incident, error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return nil, err
@@ -238,7 +238,7 @@ func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, rea
 	return errors.New(display.Detailed(kerr.ErrorForCode(answer.ErrorCode), told.Message))
 }
 
-func printIncidents(a *app, entries []admin.Incident) error {
+func printIncidents(a *app, entries []report.Incident) error {
 	rows := make([]any, len(entries))
 	for i := range entries {
 		rows[i] = entries[i]
@@ -265,7 +265,7 @@ func printIncidents(a *app, entries []admin.Incident) error {
 // rangesShown is the number of offset ranges that a row of `loss list` shows without -O wide.
 const rangesShown = 3
 
-func stateOfIncident(x admin.Incident) string {
+func stateOfIncident(x report.Incident) string {
 	switch {
 	case x.Open && x.Folded > 0:
 		return fmt.Sprintf("open (%d losses)", x.Folded)
@@ -277,7 +277,7 @@ func stateOfIncident(x admin.Incident) string {
 	return "-"
 }
 
-func acceptanceText(s *admin.Statement) string {
+func acceptanceText(s *report.Statement) string {
 	if s == nil {
 		return "-"
 	}
@@ -286,9 +286,9 @@ func acceptanceText(s *admin.Statement) string {
 
 // rangesText formats up to `most` of an incident's offset ranges, for example "orders-0 offsets 7 to 9, pay-1 from
 // offset 5, ...".
-func rangesText(x admin.Incident, most int) string {
+func rangesText(x report.Incident, most int) string {
 	var parts []string
-	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q admin.IncidentRange) int {
+	ranges := slices.SortedStableFunc(slices.Values(x.Ranges), func(p, q report.IncidentRange) int {
 		return survivor.UsersFirst(p.Topic, q.Topic)
 	})
 	for _, r := range ranges[:min(len(x.Ranges), most)] {

@@ -3,18 +3,18 @@ package cluster
 import (
 	"testing"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestMayReuseOffsets_NotAfterALostObject(t *testing.T) {
-	entry := func(cause, topic, reason string) admin.Incident {
-		x := admin.Incident{Cause: cause, Loss: true, Ranges: []admin.IncidentRange{{Topic: topic}}}
+	entry := func(cause, topic, reason string) report.Incident {
+		x := report.Incident{Cause: cause, Loss: true, Ranges: []report.IncidentRange{{Topic: topic}}}
 		x.Reason = reason
 		return x
 	}
 	object := entry("evicted-records-lost", "orders", "any text")
 	for _, c := range []struct {
-		other admin.Incident
+		other report.Incident
 		want  bool
 	}{
 		{object, false},
@@ -23,7 +23,7 @@ func TestMayReuseOffsets_NotAfterALostObject(t *testing.T) {
 		{entry("records-lost", "orders", ""), true},
 		{entry("recovery-forced", "orders", object.Reason), true},
 	} {
-		if got := mayReuseOffsets([]admin.Incident{object, c.other}); got != c.want {
+		if got := mayReuseOffsets([]report.Incident{object, c.other}); got != c.want {
 			t.Errorf("with %+v: got %v", c.other, got)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vnet"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // HangingError means that the bootstrap brokers close client connections because their disks hang.
@@ -33,8 +33,7 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	defer cancel()
 	var seen healthcheck.Cluster
 	for _, seed := range cl.SeedBrokers() {
-		var s admin.BrokerStatus
-		if ops.ReadReport(ctx, a.Conn, seed, ops.StatusRoute, &s) == nil && ops.BrokerOfStatus(s).Has(healthcheck.DiskHangs) {
+		if s, err := report.StatusRoute.Read(ctx, a.At(seed)); err == nil && ops.BrokerOfStatus(s).Has(healthcheck.DiskHangs) {
 			seen.Brokers = append(seen.Brokers, ops.BrokerOfStatus(s))
 		}
 	}

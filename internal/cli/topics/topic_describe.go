@@ -23,7 +23,7 @@ import (
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // DescribedTopic is everything that topic describe says of a topic.
@@ -66,7 +66,7 @@ type describedPartition struct {
 	// Forced is the last forced recovery of the partition.
 	Forced *forcedRecovery `json:"forced_recovery,omitempty"`
 	// GivenUp are offsets that operators have decided to go on without.
-	GivenUp []admin.GivenUp `json:"given_up,omitempty"`
+	GivenUp []report.GivenUp `json:"given_up,omitempty"`
 	// Compaction is how far each replica is compacted.
 	Compaction []describedCompaction `json:"compaction,omitempty"`
 	// Tier says where the records of a tiered partition are, according to its leader.

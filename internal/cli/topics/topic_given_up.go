@@ -7,18 +7,18 @@ import (
 	"time"
 
 	"holdfast/internal/ops/display"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/internal/storage/log"
 )
 
 // mergeGivenUp drops what another replica tells as well. One that has only copied the
 // decision may know less of it.
-func mergeGivenUp(told []admin.GivenUp) (list []admin.GivenUp) {
-	slices.SortFunc(told, func(x, y admin.GivenUp) int {
+func mergeGivenUp(told []report.GivenUp) (list []report.GivenUp) {
+	slices.SortFunc(told, func(x, y report.GivenUp) int {
 		return cmp.Or(cmp.Compare(x.From, y.From), cmp.Compare(y.To, x.To), cmp.Compare(y.At, x.At), cmp.Compare(len(y.Reason), len(x.Reason)))
 	})
 	for _, g := range told {
-		if !slices.ContainsFunc(list, func(x admin.GivenUp) bool { return x.From <= g.From && g.To <= x.To }) {
+		if !slices.ContainsFunc(list, func(x report.GivenUp) bool { return x.From <= g.From && g.To <= x.To }) {
 			list = append(list, g)
 		}
 	}
@@ -26,7 +26,7 @@ func mergeGivenUp(told []admin.GivenUp) (list []admin.GivenUp) {
 }
 
 // givenUpTexts says what was given up, the last decisions of many.
-func givenUpTexts(list []admin.GivenUp) (texts []string) {
+func givenUpTexts(list []report.GivenUp) (texts []string) {
 	if more := len(list) - display.SomeShown; more > 0 {
 		texts, list = append(texts, fmt.Sprintf("records were given up in %d other places", more)), list[more:]
 	}

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // describedReplica is one replica of a partition. Ends are exclusive, -1 unknown.
@@ -37,6 +38,7 @@ type describedReplica struct {
 	// stands here then.
 	Unknown string `json:"unknown,omitempty"`
 	Fault   string `json:"fault,omitempty"` // why it does not serve
+	silent  error  // silent is the error that Unknown shows.
 }
 
 // describeReplicas adds to the topics what their brokers say of the replicas, and
@@ -71,8 +73,8 @@ type replicaID struct {
 	partition, broker int32
 }
 
-func indexReplicas(statuses map[int32][]admin.PartitionStatus) map[replicaID]*admin.PartitionStatus {
-	all := map[replicaID]*admin.PartitionStatus{}
+func indexReplicas(statuses map[int32][]report.PartitionStatus) map[replicaID]*report.PartitionStatus {
+	all := map[replicaID]*report.PartitionStatus{}
 	for broker, list := range statuses {
 		for i := range list {
 			all[replicaID{list[i].Topic, int32(list[i].Index), broker}] = &list[i]
@@ -83,9 +85,9 @@ func indexReplicas(statuses map[int32][]admin.PartitionStatus) map[replicaID]*ad
 
 // answering are the brokers that are not down: without a controller the metadata goes on
 // naming those that are.
-func answering(brokers kadm.BrokerDetails, silent map[int32]string) (live []int32) {
+func answering(brokers kadm.BrokerDetails, silent map[int32]error) (live []int32) {
 	for _, b := range brokers {
-		if silent[b.NodeID] == "" || ops.Listens(ops.Address(b.Host, b.Port)) {
+		if silent[b.NodeID] == nil || ops.Listens(ops.Address(b.Host, b.Port)) {
 			live = append(live, b.NodeID)
 		}
 	}
@@ -124,8 +126,8 @@ func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]
 
 // addReplicas fills in what each broker says of its own replica, and where it says
 // nothing, what the leader knows. cached: the topic is in page-cache mode.
-func (p *describedPartition) addReplicas(topic string, cached bool, told map[replicaID]*admin.PartitionStatus) {
-	find := func(broker int32) *admin.PartitionStatus { return told[replicaID{topic, p.Partition, broker}] }
+func (p *describedPartition) addReplicas(topic string, cached bool, told map[replicaID]*report.PartitionStatus) {
+	find := func(broker int32) *report.PartitionStatus { return told[replicaID{topic, p.Partition, broker}] }
 	leader := find(p.Leader)
 	if leader != nil && !leader.Leading {
 		leader = nil
@@ -168,18 +170,19 @@ func (p *describedPartition) addReplicas(topic string, cached bool, told map[rep
 	p.GivenUp = mergeGivenUp(p.GivenUp)
 }
 
-// isDown is what is said of a replica whose broker does not run.
-const isDown = "the broker is down"
+// errDown is what is said of a replica whose broker does not run.
+var errDown = errors.New("the broker is down")
 
 // addSilence says why a broker did not tell of its replica itself.
-func (p *describedPartition) addSilence(live []int32, silent map[int32]string) {
+func (p *describedPartition) addSilence(live []int32, silent map[int32]error) {
 	for i := range p.States {
 		r := &p.States[i]
-		switch {
-		case !slices.Contains(live, r.Broker):
-			r.Unknown = isDown
-		case silent[r.Broker] != "":
-			r.Unknown = silent[r.Broker]
+		r.silent = silent[r.Broker]
+		if !slices.Contains(live, r.Broker) {
+			r.silent = errDown
+		}
+		if r.silent != nil {
+			r.Unknown = r.silent.Error()
 		}
 	}
 }
@@ -189,8 +192,8 @@ func (p *describedPartition) judged() *healthcheck.Partition {
 	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR),
 		MinISR: p.MinISR, Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
 	for _, r := range p.States {
-		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: r.Unknown == isDown,
-			Silent: display.Clean(r.Unknown), Fault: display.Clean(r.Fault)}
+		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: errors.Is(r.silent, errDown),
+			Silent: r.silent, Fault: display.Clean(r.Fault)}
 		if r.Lag != nil {
 			x.Lacks = *r.Lag
 		}
@@ -216,7 +219,7 @@ func (r describedReplica) cell() string {
 	switch {
 	case r.Fault != "":
 		return "offline"
-	case r.held < 0 && r.Unknown == isDown:
+	case r.held < 0 && errors.Is(r.silent, errDown):
 		return "down"
 	case r.held < 0:
 		return "?"
@@ -225,7 +228,7 @@ func (r describedReplica) cell() string {
 	if r.Lag != nil && *r.Lag > 0 {
 		text += fmt.Sprintf(" -%d", *r.Lag)
 	}
-	if r.Unknown == isDown {
+	if errors.Is(r.silent, errDown) {
 		text += " down"
 	}
 	return text

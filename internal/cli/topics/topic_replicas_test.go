@@ -6,50 +6,60 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // What a write waits for, from what the brokers say.
 func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
-	status := func(leading bool, durable, end kafka.Offset, waiting int) []admin.PartitionStatus {
-		return []admin.PartitionStatus{{Topic: "t", Leading: leading, MinISR: 2, HighWatermark: 5, Durable: durable, LogEnd: end, Waiting: waiting,
-			Followers: []admin.FollowerStatus{{Broker: 3, FetchEnd: 8, Durable: 6}}}}
+	status := func(leading bool, durable, end kafka.Offset, waiting int) []report.PartitionStatus {
+		return []report.PartitionStatus{{Topic: "t", Leading: leading, MinISR: 2, HighWatermark: 5, Durable: durable, LogEnd: end,
+			Waiting:   waiting,
+			Followers: []report.FollowerStatus{{Broker: 3, FetchEnd: 8, Durable: 6}}}}
 	}
 	for _, c := range []struct {
 		name     string
 		leader   int32
 		isr, elr []int32
-		statuses map[int32][]admin.PartitionStatus
-		silent   map[int32]string
+		statuses map[int32][]report.PartitionStatus
+		silent   map[int32]error
 		want     string
 		cells    string
 	}{
-		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
-		{"one is slow", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 4), 2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 write(s) wait: broker 3 lacks 3 record(s)", "9, 8 -1, 6 -3"},
+		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0),
+			2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
+		{"one is slow", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 4),
+			2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 write(s) wait: broker 3 lacks 3 record(s)", "9, 8 -1, 6 -3"},
 		{
-			"one is silent", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 1), 2: status(false, 9, 9, 0)}, map[int32]string{3: "it does not answer"},
+			"one is silent", 1, []int32{1, 2, 3}, nil,
+			map[int32][]report.PartitionStatus{1: status(true, 9, 9, 1), 2: status(false, 9, 9, 0)},
+			map[int32]error{3: healthcheck.ErrNoAnswer},
 			"1 write(s) wait: broker 3 lacks 3 record(s)", "9, 9, 6 -3",
 		},
 		{
-			"too few", 1, []int32{1}, nil, map[int32][]admin.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 7, 7, 0)}, nil,
+			"too few", 1, []int32{1}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 7, 7, 0)}, nil,
 			"writes are refused (NOT_ENOUGH_REPLICAS): 1 in sync, min.insync.replicas is 2; broker 2 lacks 2 record(s), broker 3 is down", "9, 7 -2, 6 -3 down",
 		},
 		{
-			"no controller", 1, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, MinISR: 2, Durable: 9, LogEnd: 9, Suspended: true}}, 2: status(false, 9, 9, 0)}, nil,
+			"no controller", 1, []int32{1, 2, 3}, nil,
+			map[int32][]report.PartitionStatus{1: {{Topic: "t", Leading: true, MinISR: 2, Durable: 9, LogEnd: 9, Suspended: true}},
+				2: status(false, 9, 9, 0)}, nil,
 			"writes are refused (NOT_LEADER_OR_FOLLOWER): broker 1 has no contact with the controller, and another leader may have been elected; broker 3 is down", "9, 9, down",
 		},
 		{
-			"the leader is gone", 3, []int32{1, 2, 3}, nil, map[int32][]admin.PartitionStatus{1: status(false, 9, 9, 0), 2: status(false, 9, 9, 0)}, nil,
+			"the leader is gone", 3, []int32{1, 2, 3}, nil,
+			map[int32][]report.PartitionStatus{1: status(false, 9, 9, 0), 2: status(false, 9, 9, 0)}, nil,
 			"writes and reads wait: the leader is down, and no other has been elected yet; broker 3 is down", "9, 9, down",
 		},
-		{"no leader", -1, []int32{1}, []int32{2}, map[int32][]admin.PartitionStatus{2: status(false, 7, 7, 0)}, nil, "no leader: writes and reads wait for broker 1 or 2, which may lead", "?, 7, down"},
+		{"no leader", -1, []int32{1}, []int32{2}, map[int32][]report.PartitionStatus{2: status(false, 7, 7, 0)}, nil,
+			"no leader: writes and reads wait for broker 1 or 2, which may lead", "?, 7, down"},
 	} {
 		p := describedPartition{Leader: c.leader, Replicas: []int32{1, 2, 3}, ISR: c.isr, ELR: c.elr}
 		p.addReplicas("t", false, indexReplicas(c.statuses))
 		live := []int32{1, 2}
-		if c.statuses[3] != nil || c.silent[3] != "" {
+		if c.statuses[3] != nil || c.silent[3] != nil {
 			live = append(live, 3)
 		}
 		p.addSilence(live, c.silent)
@@ -68,18 +78,18 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 
 // TestDescribe_CatchingUp: how much a replica that is not in sync has to copy.
 func TestDescribe_CatchingUp(t *testing.T) {
-	status := func(leading bool, end kafka.Offset, size int64) []admin.PartitionStatus {
-		return []admin.PartitionStatus{{Topic: "t", Leading: leading, Durable: end, LogEnd: end, Bytes: size}}
+	status := func(leading bool, end kafka.Offset, size int64) []report.PartitionStatus {
+		return []report.PartitionStatus{{Topic: "t", Leading: leading, Durable: end, LogEnd: end, Bytes: size}}
 	}
 	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
-	p.addReplicas("t", false, indexReplicas(map[int32][]admin.PartitionStatus{1: status(true, 900, 9_000_000),
+	p.addReplicas("t", false, indexReplicas(map[int32][]report.PartitionStatus{1: status(true, 900, 9_000_000),
 		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}))
 	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+units.Size(8_000_000)+" to go"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// In page-cache mode what is there counts, and hardly any of it is durable.
 	cached := describedPartition{Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}
-	cached.addReplicas("t", true, indexReplicas(map[int32][]admin.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}},
+	cached.addReplicas("t", true, indexReplicas(map[int32][]report.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}},
 		2: {{Topic: "t", LogEnd: 880}}}))
 	if one, two := cached.States[0].cell(), cached.States[1].cell(); one != "900" || two != "880 -20" {
 		t.Errorf("page-cache mode: %q and %q", one, two)
@@ -89,10 +99,11 @@ func TestDescribe_CatchingUp(t *testing.T) {
 // TestDescribe_Replicas: the page of a topic whose partitions are not all well, and
 // which breaks the promise by its own setting.
 func TestDescribe_Replicas(t *testing.T) {
-	status := func(index kafka.PartitionIndex, leading bool, high, durable kafka.Offset, size int64) admin.PartitionStatus {
-		return admin.PartitionStatus{Topic: "t", Index: index, Leading: leading, MinISR: 1, HighWatermark: high, Durable: durable, LogEnd: durable, Bytes: size}
+	status := func(index kafka.PartitionIndex, leading bool, high, durable kafka.Offset, size int64) report.PartitionStatus {
+		return report.PartitionStatus{Topic: "t", Index: index, Leading: leading, MinISR: 1, HighWatermark: high, Durable: durable,
+			LogEnd: durable, Bytes: size}
 	}
-	statuses := map[int32][]admin.PartitionStatus{
+	statuses := map[int32][]report.PartitionStatus{
 		1: {status(0, true, 7, 9, 3<<10), status(1, false, 2, 4, 1<<10)},
 		2: {status(0, false, 5, 9, 2<<10), status(1, true, 4, 4, 512)},
 	}

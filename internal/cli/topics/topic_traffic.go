@@ -5,11 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,8 +16,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/platform/vnet"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // traffic is what a topic weighs and how it is written to. Pointers are nil
@@ -172,41 +168,32 @@ func (a *App) weakAcks(ctx context.Context, open []ops.Door, admins []string, li
 			list[i].Weak = &w
 		}
 	}
-	route := admin.WeakAcksRoute + admin.TopicsQuery(namesOf(list))
-	ops.AskDoors(ctx, open, route, func(d ops.Door, body []byte, why string) {
-		broker, counts, err := reportedWeakAcks(body)
-		if why != "" {
-			err = errors.New(why)
+	route := report.WeakAcksRoute.With(report.TopicsQuery(namesOf(list)))
+	for _, r := range ops.ReadEach(ctx, open, route) {
+		if r.Err != nil {
+			r.Err = fmt.Errorf("broker %d: %w", r.From.Broker, r.Err)
+			missed = cmp.Or(missed, r.Err)
 		}
-		if err != nil {
-			err = fmt.Errorf("broker %d: %w", d.Broker, err)
-			missed = cmp.Or(missed, err)
-		}
-		add(broker, counts, err)
-	})
+		add(fmt.Sprint(r.From.Broker), weakAcksByTopic(r.Value), r.Err)
+	}
 	for _, listener := range admins {
-		add(listenerWeakAcks(ctx, a.AdminLogin(), listener, route))
+		add(listenerWeakAcks(ctx, ops.AdminListener{URL: listenerURL(listener), Login: a.AdminLogin()}, route))
 	}
 	return missed
 }
 
-// reportedWeakAcks returns the counts by topic, and which broker has told them.
-func reportedWeakAcks(body []byte) (broker string, counts map[string]weakRequests, err error) {
-	var s admin.WeakAckStatus
-	if err := json.Unmarshal(body, &s); err != nil || s.Topics == nil {
-		return "", nil, errors.New("it answers something else")
-	}
-	counts = map[string]weakRequests{}
+func weakAcksByTopic(s report.WeakAckStatus) map[string]weakRequests {
+	counts := map[string]weakRequests{}
 	for topic, w := range s.Topics {
 		counts[topic] = weakRequests{Zero: w.Zero, One: w.One}
 	}
-	slices.SortStableFunc(s.Clients, func(a, b admin.WeakClient) int { return cmp.Compare(b.Batches, a.Batches) })
+	slices.SortStableFunc(s.Clients, func(a, b report.WeakClient) int { return cmp.Compare(b.Batches, a.Batches) })
 	for _, c := range s.Clients {
 		w := counts[c.Topic]
 		w.Clients = append(w.Clients, weakClient{ClientID: c.ClientID, Acks: fmt.Sprint(c.Acks), Batches: c.Batches})
 		counts[c.Topic] = w
 	}
-	return fmt.Sprint(s.Broker), counts, nil
+	return counts
 }
 
 // addClients adds up what clients wrote to several brokers.
@@ -230,8 +217,6 @@ func and(a, b string) string {
 	return a + "; " + b
 }
 
-const metricsMax = 64 << 20
-
 // weakShown is how many clients with weak acks are named; -O json has them all.
 const weakShown = 10
 
@@ -244,50 +229,22 @@ func listenerURL(listener string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(listener, "/"), "/metrics")
 }
 
-// listenerWeakAcks is reportedWeakAcks at an admin listener. Only a broker that is too old for the route has to
-// build all its metrics, 19 MB with 10,000 topics.
-func listenerWeakAcks(ctx context.Context, login ops.AdminLogin, listener, route string) (string, map[string]weakRequests, error) {
-	body, status, err := askListener(ctx, login, listener, route)
-	if err == nil {
-		if broker, counts, err := reportedWeakAcks(body); err == nil {
-			return broker, counts, nil
-		}
-	} else if status != http.StatusNotFound {
+// listenerWeakAcks returns the id of the broker at an admin listener, and its counts by topic. Only a broker that is too
+// old for the route has to build all its metrics, 19 MB with 10,000 topics.
+func listenerWeakAcks(ctx context.Context, listener ops.AdminListener,
+	route report.Route[report.WeakAckStatus]) (string, map[string]weakRequests, error) {
+	switch s, err := route.Read(ctx, listener); {
+	case err == nil:
+		return fmt.Sprint(s.Broker), weakAcksByTopic(s), nil
+	case !errors.Is(err, ops.ErrNoSuchReport) && !errors.Is(err, report.ErrMalformed):
 		return "", nil, err
 	}
-	if body, _, err = askListener(ctx, login, listener, "/metrics"); err != nil {
+	body, err := listener.FetchReport(ctx, "/metrics")
+	if err != nil {
 		return "", nil, err
 	}
 	broker, counts := parseWeakAcks(body)
 	return broker, counts, nil
-}
-
-// askListener reads a route. The status is that of HTTP, 0 without an answer.
-func askListener(ctx context.Context, login ops.AdminLogin, listener, route string) (body []byte, status int, err error) {
-	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, listenerURL(listener)+route, nil)
-	if err != nil {
-		return nil, 0, fmt.Errorf("--admin %s: expected HOST:PORT", listener)
-	}
-	resp, err := login.Do(req)
-	switch {
-	case vnet.IsRefused(err):
-		return nil, 0, fmt.Errorf("%s: connection refused; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
-	case errors.Is(err, io.EOF), vnet.IsReset(err):
-		return nil, 0, fmt.Errorf("%s does not speak HTTP; is that the broker's admin listener (--admin-listen)?", req.URL.Host)
-	case ctx.Err() != nil:
-		return nil, 0, fmt.Errorf("%s does not answer", req.URL.Host)
-	case err != nil:
-		return nil, 0, err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		req.URL.RawQuery = "" // it may name 256 topics
-		return nil, resp.StatusCode, fmt.Errorf("%s answers %s%s", req.URL, resp.Status, ops.HintForStatus(resp.StatusCode))
-	}
-	body, err = io.ReadAll(io.LimitReader(resp.Body, metricsMax))
-	return body, resp.StatusCode, err
 }
 
 // The metrics that say who writes with weak acks: by partition, and by client.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/serving/report"
 )
 
 func TestListenerURL(t *testing.T) {
@@ -28,7 +29,7 @@ func TestListenerWeakAcks_ReadsMetricsOnlyWithoutTheRoute(t *testing.T) {
 			w.WriteHeader(status)
 			fmt.Fprint(w, `{"broker":1,"topics":{"t":{"acks_1":3}}}`)
 		}))
-		broker, counts, err := listenerWeakAcks(t.Context(), ops.AdminLogin{}, listener.URL, "/v1/weak-acks?topic=t")
+		broker, counts, err := listenerWeakAcks(t.Context(), ops.AdminListener{URL: listener.URL}, report.WeakAcksRoute.With("?topic=t"))
 		if got := fmt.Sprintf("%s %d %v", broker, counts["t"].One, err); !strings.Contains(got, want) {
 			t.Errorf("with status %d: %s, want %s", status, got, want)
 		}

@@ -83,11 +83,11 @@ func (u *missingInfo) addSizes(list []DescribedTopic, failed error) {
 func (u *missingInfo) addReplicas(list []DescribedTopic, endpoints []ops.Door) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
-			if r.Unknown == "" || r.Unknown == isDown || ops.IsNotAllowed(r.Unknown) {
+			if r.silent == nil || errors.Is(r.silent, errDown) || errors.Is(r.silent, ops.ErrDenied) {
 				continue
 			}
 			if !slices.ContainsFunc(endpoints, func(d ops.Door) bool { return d.Broker == r.Broker && d.Older }) {
-				return fmt.Errorf("broker %d: %s", r.Broker, r.Unknown)
+				return fmt.Errorf("broker %d: %w", r.Broker, r.silent)
 			}
 		}
 		return nil

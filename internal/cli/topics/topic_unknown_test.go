@@ -2,20 +2,22 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 )
 
 func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 	list := []DescribedTopic{{Topic: "t", Partitions: []describedPartition{
-		{Leader: -1, States: []describedReplica{{Broker: 1, Unknown: isDown}}},
-		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, Unknown: "it has no admin listener"}}},
-		{Leader: 3, States: []describedReplica{{Broker: 3, Unknown: "it does not answer"}}},
+		{Leader: -1, States: []describedReplica{{Broker: 1, silent: errDown}}},
+		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, silent: errors.New("it has no admin listener")}}},
+		{Leader: 3, States: []describedReplica{{Broker: 3, silent: healthcheck.ErrNoAnswer}}},
 	}}}
 	var u missingInfo
 	u.addSizes(list, nil)

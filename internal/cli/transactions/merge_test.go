@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/txns"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestMerge_TellsTransactionsApart(t *testing.T) {
@@ -23,7 +23,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		described []kadm.DescribedTransaction
-		report    healthcheck.Transactions
+		reported  healthcheck.Transactions
 		want      string // the merged transactions, oldest first
 	}{
 		"both sides of one":               {ongoing, healthcheck.Transactions{Open: open(500, "")}, "a Ongoing, weak t-0 t-1; "},
@@ -35,7 +35,7 @@ func TestMerge_TellsTransactionsApart(t *testing.T) {
 			"(producer 7) InDoubt, weak t-0; a Ongoing t-1; "},
 	} {
 		f, got := txns.Findings{IsHoldfast: true}, ""
-		f.List = txns.Merge(c.described, []admin.TransactionStatus{{Broker: 1, Transactions: c.report}}, now)
+		f.List = txns.Merge(c.described, []report.TransactionStatus{{Broker: 1, Transactions: c.reported}}, now)
 		for _, x := range f.List {
 			got += x.Name() + " " + x.StatusLabel() + " " + x.Where() + "; "
 		}
@@ -68,9 +68,9 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 		"version 2 needs none":  {2, healthcheck.OpenTransaction{}, "a t-0 t-1; ", false},
 	} {
 		c.open.Topic, c.open.Producer, c.open.First = "t", 7, 40
-		report := healthcheck.Transactions{Open: []healthcheck.OpenTransaction{c.open},
+		reported := healthcheck.Transactions{Open: []healthcheck.OpenTransaction{c.open},
 			Unfinished: []healthcheck.Transaction{{ID: "a", Producer: 7, Version: c.version, Number: 2, InDoubt: true}}}
-		list, got := txns.Merge(described, []admin.TransactionStatus{{Broker: 1, Transactions: report}}, time.UnixMilli(9000)), ""
+		list, got := txns.Merge(described, []report.TransactionStatus{{Broker: 1, Transactions: reported}}, time.UnixMilli(9000)), ""
 		for _, x := range list {
 			got += x.Name() + " " + x.Where() + "; "
 		}
@@ -90,9 +90,9 @@ func TestMerge_BehindAStaleCoordinator(t *testing.T) {
 
 func TestMerge_SaysWhyItCannotCommit(t *testing.T) {
 	described := []kadm.DescribedTransaction{{TxnID: "a", State: txns.StateOngoing, Topics: kadm.TopicsSet{"t": {1: {}}}}}
-	report := healthcheck.Transactions{
+	reported := healthcheck.Transactions{
 		Unfinished: []healthcheck.Transaction{{ID: "a", Truncated: []kafka.TopicPartition{{Topic: "t", Partition: 1}}}}}
-	list := txns.Merge(described, []admin.TransactionStatus{{Transactions: report}}, time.UnixMilli(9000))
+	list := txns.Merge(described, []report.TransactionStatus{{Transactions: reported}}, time.UnixMilli(9000))
 	if text := tableOf(list[0]); !strings.Contains(text, "cannot commit") {
 		t.Error(text)
 	}

@@ -1,6 +1,7 @@
 package healthcheck
 
 import (
+	"errors"
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
@@ -30,7 +31,7 @@ func InSync[ID ~int32](isr []ID, absent Absent) []ID {
 }
 
 // isAbsent reports whether the replica is known to be unable to store records now.
-func (r Replica) isAbsent() bool { return r.Down || r.Silent == Paused || r.Fault != "" }
+func (r Replica) isAbsent() bool { return r.Down || errors.Is(r.Silent, ErrNoAnswer) || r.Fault != "" }
 
 // Present returns the ISR without the replicas that, according to p.States, cannot store records now.
 func (p *Partition) Present() []kafka.BrokerID {

@@ -20,7 +20,9 @@ func TestHealth_CountsOnlyReplicasThatStore(t *testing.T) {
 		"hangs": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
 			b.Checks = []healthcheck.Check{healthcheck.HangingDisk("/d", 0)}
 		},
-		"frozen": func(b *healthcheck.Broker, _ *healthcheck.Partition) { b.Silent, b.Listens = healthcheck.Paused, true },
+		"frozen": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
+			b.Silent, b.Listens = healthcheck.ErrNoAnswer, true
+		},
 		"closed": func(b *healthcheck.Broker, p *healthcheck.Partition) {
 			p.States = append(p.States, healthcheck.Replica{Broker: b.ID, Fault: "EIO"})
 		},
@@ -37,7 +39,7 @@ func TestHealth_CountsOnlyReplicasThatStore(t *testing.T) {
 
 func TestWrites_WithFollowersThatOnlyTheMetadataHasInSync(t *testing.T) {
 	p := wellOf(3, 3).Partitions[0]
-	p.States = []healthcheck.Replica{{Broker: 2, InSync: true, Down: true}, {Broker: 3, InSync: true, Silent: healthcheck.Paused}}
+	p.States = []healthcheck.Replica{{Broker: 2, InSync: true, Down: true}, {Broker: 3, InSync: true, Silent: healthcheck.ErrNoAnswer}}
 	if got := p.Writes(); !strings.Contains(got, "not acknowledged") || !strings.Contains(got, "broker 2 is down") {
 		t.Errorf("%q", got)
 	}

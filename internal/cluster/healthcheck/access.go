@@ -13,7 +13,7 @@ import (
 func (h *Health) accessSettings(brokers []Broker) {
 	holders := map[string]map[string][]kafka.BrokerID{} // holders groups the brokers by setting, then by value.
 	for _, b := range brokers {
-		for key, value := range b.Access {
+		for key, value := range b.AccessSettings {
 			if holders[key] == nil {
 				holders[key] = map[string][]kafka.BrokerID{}
 			}

@@ -129,5 +129,8 @@ func (b Broker) WhyUnreliable() string {
 			return c.Reason
 		}
 	}
-	return b.Silent
+	if b.Silent != nil {
+		return b.Silent.Error()
+	}
+	return ""
 }

@@ -5,35 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/lifecycle/slowbroker"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
-// DemotedLag summarizes the out-of-sync replicas of a demoted broker, as seen by their leaders.
-type DemotedLag struct {
-	Partitions int `json:"partitions"`
-	// CatchingUp counts the replicas that have not yet reached the log end offset of their current leader.
-	CatchingUp int `json:"catching_up"`
-	// LagMs is the largest lag among the replicas that are not counted in CatchingUp.
-	LagMs int64 `json:"lag_ms"`
-}
-
-// Add merges the numbers in `more`, typically from another leader, into l.
-func (l *DemotedLag) Add(more DemotedLag) {
-	l.Partitions += more.Partitions
-	l.CatchingUp += more.CatchingUp
-	l.LagMs = max(l.LagMs, more.LagMs)
-}
-
-// IsWithin reports whether no replica is still catching up or more than `lag` behind its leader.
-func (l DemotedLag) IsWithin(lag time.Duration) bool {
-	return l.CatchingUp == 0 && l.LagMs <= lag.Milliseconds()
-}
-
-// String describes the lag in a clause that ends the health message about the demoted broker.
-func (l DemotedLag) String() string {
+// describeDemotedLag describes the lag in a clause that ends the health message about the demoted broker.
+func describeDemotedLag(l brokerfacts.DemotedLag) string {
 	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
 	case l.Partitions == 0:
 		return "no partition goes on without it"

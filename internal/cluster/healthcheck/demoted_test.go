@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 )
@@ -23,7 +24,7 @@ func TestDemoted_IsSaidOnceAndNotWaitedFor(t *testing.T) {
 	c, delays := fiveBrokers("345", "34", 2), meta.Delays{Disk: 210 * time.Millisecond, Others: time.Millisecond}
 	d := &meta.Demotion{Broker: 5, Rank: meta.DemotedAsSlow, Since: 60_000, Probation: time.Minute, Delays: delays}
 	c.Brokers[4].Checks = []healthcheck.Check{healthcheck.DemotedBroker(d, "/data", delays)}
-	c.Brokers[2].DemotedLag = healthcheck.DemotedLag{Partitions: 1, LagMs: 2040}
+	c.Brokers[2].DemotedLag = brokerfacts.DemotedLag{Partitions: 1, LagMs: 2040}
 	wantOneProblem(t, c, "broker 5 is demoted since 1970-01-01 00:01 UTC: its disk took 210ms, the others 1ms. Its disk (/data)")
 	wantOneProblem(t, c, "1 partition(s) go on without it; it is 2s behind")
 	if v := c.CanReplace(4); len(v.Reasons) == 0 || !strings.Contains(fmt.Sprint(v.Advice), "cluster promote 5") {

@@ -1,10 +1,12 @@
 package healthcheck
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/protocol/kafka"
@@ -27,7 +29,7 @@ type Health struct {
 	reported []Check
 	// impaired lists the brokers that are demoted or have a hung disk.
 	impaired   []kafka.BrokerID
-	demotedLag DemotedLag
+	demotedLag brokerfacts.DemotedLag
 	// shared holds the topics that have each problem, and problemOf maps the message about one topic to its problem.
 	shared    map[string]sharedProblem
 	problemOf map[string]string
@@ -108,7 +110,7 @@ func (c *Cluster) Health() (h Health) {
 }
 
 func (h *Health) broker(b Broker, all *Cluster) {
-	gone := !b.Fenced && b.Silent != "" && !b.Listens && !b.Unlisted
+	gone := !b.Fenced && b.Silent != nil && !b.Listens && !b.Unlisted
 	if gone {
 		h.unreachableIDs = append(h.unreachableIDs, b.ID)
 	}
@@ -138,11 +140,11 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	case b.Impostor != "":
 		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
 			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
-	case b.Silent == Paused && !b.Unlisted:
+	case errors.Is(b.Silent, ErrNoAnswer) && !b.Unlisted:
 		h.add(Problem, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID, b.Address)
-	case b.Silent != "" && b.Older:
+	case b.Silent != nil && b.Older:
 		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
-	case b.Silent != "":
+	case b.Silent != nil:
 		h.add(Unknown, "%s has not reported its state: %s", b.name(), b.Silent)
 	}
 	h.noteOutage(b, h.Reasons[before:])
@@ -158,7 +160,7 @@ func (h *Health) broker(b Broker, all *Cluster) {
 		switch {
 		case severity == Warning && c.Reason == "", h.repeats(c):
 		case c.Cause == Demoted:
-			h.add(severity, "%s; %s", c.Reason, h.demotedLag)
+			h.add(severity, "%s; %s", c.Reason, describeDemotedLag(h.demotedLag))
 		// The controller reports these about another broker, so the reporter's name is omitted.
 		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks:
 			h.add(severity, "%s", c.Reason)
@@ -239,7 +241,7 @@ func (h *Health) controllers(c *Cluster) {
 // isUnavailable reports whether the broker is known not to take part in the cluster: it is fenced, does not reply,
 // or nothing listens at its address.
 func (b Broker) isUnavailable() bool {
-	return b.Fenced || !b.Unlisted && (b.Silent == Paused || b.Silent != "" && !b.Listens)
+	return b.Fenced || !b.Unlisted && (errors.Is(b.Silent, ErrNoAnswer) || b.Silent != nil && !b.Listens)
 }
 
 // topic checks the partitions of one topic, and adds one message for each kind of problem.

@@ -1,6 +1,7 @@
 package healthcheck_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -32,7 +33,8 @@ func TestHealth_Partitions(t *testing.T) {
 	unknown.MinISR = 0
 	moving, short := part(1, 1, 2), part(1, 1, 3)
 	moving.Arriving, short.Arriving = []kafka.BrokerID{3}, []kafka.BrokerID{3}
-	gone := []healthcheck.Broker{{ID: 2, Address: "b:2", Silent: healthcheck.Paused}, {ID: 3, Address: "b:3", Silent: healthcheck.Paused}}
+	gone := []healthcheck.Broker{{ID: 2, Address: "b:2", Silent: healthcheck.ErrNoAnswer},
+		{ID: 3, Address: "b:3", Silent: healthcheck.ErrNoAnswer}}
 	full := []healthcheck.Broker{{ID: 1, Checks: []healthcheck.Check{{Name: "disk space", Reason: "the broker takes no writes"}}}}
 	for _, c := range []struct {
 		name                                  string
@@ -85,15 +87,17 @@ func TestHealth_Brokers(t *testing.T) {
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []healthcheck.Reason{{problem,
 			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
 				"Read its log before you replace its disk"}}},
-		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused}, []healthcheck.Reason{{problem,
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer}, []healthcheck.Reason{{problem,
 			"broker 4 (b:4) is down: nothing answers there"}}},
-		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused, UnadvertisedAddress: "c:4"}, []healthcheck.Reason{{problem,
-			"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
-				"advertised.listeners to an address that clients can reach; if not, it is down"}}},
-		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.Paused, Listens: true}, []healthcheck.Reason{{problem,
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, UnadvertisedAddress: "c:4"},
+			[]healthcheck.Reason{{problem,
+				"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
+					"advertised.listeners to an address that clients can reach; if not, it is down"}}},
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, Listens: true}, []healthcheck.Reason{{problem,
 			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
-		{healthcheck.Broker{ID: 4, Silent: "it has no admin listener", Listens: true, Older: true}, []healthcheck.Reason{{warning,
-			"the state of broker 4 is unknown: it has no admin listener"}}},
+		{healthcheck.Broker{ID: 4, Silent: errors.New("it has no admin listener"), Listens: true, Older: true},
+			[]healthcheck.Reason{{warning,
+				"the state of broker 4 is unknown: it has no admin listener"}}},
 		{check(healthcheck.Check{Name: "x", OK: true}), nil},
 		{check(healthcheck.Check{Name: "disk", Reason: "full"}), []healthcheck.Reason{{problem, "broker 4, disk: full"}}},
 		{check(healthcheck.Check{Name: "logs", OK: true, Reason: "rot"}), []healthcheck.Reason{{warning, "broker 4, logs: rot"}}},

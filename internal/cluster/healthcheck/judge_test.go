@@ -1,6 +1,7 @@
 package healthcheck_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -47,12 +48,14 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		{"one broker", 1, 1, func(cluster) {}, true, ""},
 		{"two brokers", 2, 1, func(cluster) {}, true, ""},
 		{"three brokers", 3, 3, func(cluster) {}, true, ""},
-		{"no report", 3, 3, func(c cluster) { c.Brokers[1].Silent, c.Brokers[1].Listens = "why", true }, false,
+		{"no report", 3, 3, func(c cluster) { c.Brokers[1].Silent, c.Brokers[1].Listens = errors.New("why"), true }, false,
 			"broker 2 has not reported its state: why"},
 		{"no report of an older version", 3, 3,
-			func(c cluster) { c.Brokers[1].Silent, c.Brokers[1].Listens, c.Brokers[1].Older = "why", true, true }, true,
+			func(c cluster) {
+				c.Brokers[1].Silent, c.Brokers[1].Listens, c.Brokers[1].Older = errors.New("why"), true, true
+			}, true,
 			"the state of broker 2 is unknown: why"},
-		{"a controller without a vote is silent", 3, 3, controller(healthcheck.Broker{Silent: healthcheck.Paused}), false,
+		{"a controller without a vote is silent", 3, 3, controller(healthcheck.Broker{Silent: healthcheck.ErrNoAnswer}), false,
 			"controller 7 has not reported its state: it does not answer"},
 		{"it is fenced", 3, 3, controller(healthcheck.Broker{Fenced: true}), false,
 			"controller 7 (c) is down: the others do not hear from it"},

@@ -21,7 +21,7 @@ func (c *Cluster) BrokenLinks() (list []reach.Link) {
 	down := map[kafka.BrokerID]bool{}
 	var reported []reach.Link
 	for _, b := range c.Brokers {
-		down[b.ID], reported = b.isUnavailable(), append(reported, b.Links...)
+		down[b.ID], reported = b.isUnavailable(), append(reported, b.BrokerLinks...)
 	}
 	for _, l := range reported {
 		if l.BothEndsAlive() {
@@ -42,7 +42,8 @@ func (c *Cluster) withoutUnverifiedLinks() *Cluster {
 	sure := *c
 	sure.Brokers = slices.Clone(c.Brokers)
 	for i, b := range sure.Brokers {
-		sure.Brokers[i].Links = slices.DeleteFunc(slices.Clone(b.Links), func(l reach.Link) bool { return l.State == reach.Unverified })
+		sure.Brokers[i].BrokerLinks = slices.DeleteFunc(slices.Clone(b.BrokerLinks),
+			func(l reach.Link) bool { return l.State == reach.Unverified })
 	}
 	return &sure
 }
@@ -61,7 +62,7 @@ func (h *Health) links(c *Cluster) {
 // The broker that reports such a link has just had a connection from that member, which is therefore running.
 func (c *Cluster) staleLinkTo(id kafka.BrokerID) reach.Link {
 	for _, b := range c.Brokers {
-		for _, l := range b.Links {
+		for _, l := range b.BrokerLinks {
 			if l.HasStaleDNS() && l.From == b.ID && l.To == id {
 				return l
 			}
@@ -71,7 +72,7 @@ func (c *Cluster) staleLinkTo(id kafka.BrokerID) reach.Link {
 }
 
 // hasStaleDNS reports whether the broker has evidence that a running member's name has an outdated DNS answer.
-func (b Broker) hasStaleDNS() bool { return slices.ContainsFunc(b.Links, reach.Link.HasStaleDNS) }
+func (b Broker) hasStaleDNS() bool { return slices.ContainsFunc(b.BrokerLinks, reach.Link.HasStaleDNS) }
 
 // DescribeLinks formats some broken links as a list for a message.
 func DescribeLinks(links []reach.Link) string {

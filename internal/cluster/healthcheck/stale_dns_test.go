@@ -1,11 +1,13 @@
 package healthcheck_test
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 )
@@ -17,9 +19,10 @@ func TestHealth_NamesAnOutdatedDNSAnswerInPlaceOfRecoveryAndFirewall(t *testing.
 	explained := bare
 	explained.StaleDNS = evidence
 	for name, brokers := range map[string][]healthcheck.Broker{
-		"fenced": {{ID: 1, NoController: true, Voters: 3, Links: []reach.Link{explained}},
-			{ID: 2, Address: "pod-2:9092", Fenced: true, Silent: "no answer"}},
-		"admitted": {{ID: 2, Links: []reach.Link{bare}}, {ID: 1, Links: []reach.Link{explained}}},
+		"fenced": {{ID: 1, NoController: true, Voters: 3, Facts: brokerfacts.Facts{BrokerLinks: []reach.Link{explained}}},
+			{ID: 2, Address: "pod-2:9092", Fenced: true, Silent: errors.New("no answer")}},
+		"admitted": {{ID: 2, Facts: brokerfacts.Facts{BrokerLinks: []reach.Link{bare}}},
+			{ID: 1, Facts: brokerfacts.Facts{BrokerLinks: []reach.Link{explained}}}},
 	} {
 		c := healthcheck.Cluster{Brokers: brokers}
 		got := fmt.Sprint(c.Health().Reasons)

@@ -152,7 +152,7 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 	}
 	for _, b := range c.Brokers {
 		// The metadata may still show this unresponsive broker as live and in sync.
-		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" {
+		if !j.stops(b.ID) && !b.Fenced && b.Silent != nil {
 			k := unanswered
 			k.permanent = b.Older && !b.isUnavailable() // An older broker can report its state only after it has been upgraded.
 			j.add(k, "%s has not reported its state: %s", b.name(), b.Silent)

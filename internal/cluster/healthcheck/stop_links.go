@@ -24,7 +24,7 @@ func newStopLinks(c *Cluster) (s stopLinks) {
 	s.broken = reach.BrokenOf(c.BrokenLinks())
 	var reported []reach.Link
 	for _, b := range c.Brokers {
-		reported = append(reported, b.Links...)
+		reported = append(reported, b.BrokerLinks...)
 		for _, check := range b.Checks {
 			if check.Cause == HoldsWeakAcks {
 				s.weakAcksLeaders = append(s.weakAcksLeaders, check.Subject)

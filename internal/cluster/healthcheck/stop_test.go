@@ -1,6 +1,7 @@
 package healthcheck_test
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,8 +85,8 @@ func TestCanStop(t *testing.T) {
 		{"a voter is down", "345", "345", 2, func(c cluster) { c.Controllers[1].Up = false }, "1", no, "1 of 3 controllers"},
 		{"the only voter", "345", "345", 2, func(c cluster) { c.Controllers = c.Controllers[:1] }, "1", no, "have three members vote"},
 		{"an unknown id", "345", "345", 2, nil, "49", no, "no member with the id 9"},
-		{"it hangs itself", "345", "345", 2, func(c cluster) { c.Brokers[3].Silent = healthcheck.Paused }, "4", yes, "0: topic t"},
-		{"another is silent", "345", "345", 2, func(c cluster) { c.Brokers[4].Silent, c.Brokers[4].Older = "old", true },
+		{"it hangs itself", "345", "345", 2, func(c cluster) { c.Brokers[3].Silent = healthcheck.ErrNoAnswer }, "4", yes, "0: topic t"},
+		{"another is silent", "345", "345", 2, func(c cluster) { c.Brokers[4].Silent, c.Brokers[4].Older = errors.New("old"), true },
 			"4", unknown, "old"},
 		{"min ISR is not known", "345", "345", 0, nil, "4", unknown, "could not be asked"},
 		{"nobody says who votes", "345", "345", 2, func(c cluster) { c.Controllers = nil }, "4", unknown, "no controller"},

@@ -1,10 +1,11 @@
 package healthcheck
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
-	"holdfast/internal/cluster/reach"
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -58,8 +59,8 @@ type Broker struct {
 	ID      kafka.BrokerID
 	Address string // Address is empty if the broker has never registered.
 	Fenced  bool   // Fenced is true if the controller has fenced the broker.
-	// Silent explains why the broker's status could not be obtained. It is empty if the broker reported its status.
-	Silent string
+	// Silent explains why the broker's status could not be obtained. It is nil if the broker reported its status.
+	Silent error
 	// Listens is true if something accepts connections at the broker's address. It is tested only for brokers that
 	// are fenced, are relayed or report no status.
 	Listens bool
@@ -76,15 +77,12 @@ type Broker struct {
 	// Impostor names the other server that replies at this broker's advertised address, or is empty if there is
 	// none.
 	Impostor string
-	// Access holds the access control settings from the broker's configuration file. It is empty if the broker does
-	// not report them.
-	Access map[string]string
+	// Facts is what the broker states about itself.
+	brokerfacts.Facts
 	// Peer is the address at which other brokers reach this broker, or "" if unknown.
 	Peer string
 	// Rack is the broker's broker.rack, or "" if it is unset or unknown.
 	Rack string
-	// Machine is the broker's machine.name, or "" if it is unset or the broker has not reported its status.
-	Machine string
 	// NeverVotes is true if the broker runs with process.roles=broker.
 	NeverVotes bool
 	// OnlyController is true if the member is only a controller and holds no partitions.
@@ -93,14 +91,6 @@ type Broker struct {
 	// only if nothing listens at this broker's advertised address.
 	UnadvertisedAddress string
 	Checks              []Check
-	// DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
-	DemotedLag DemotedLag
-	// Links lists this broker's links to other brokers that are not known to be healthy, and its links to fenced
-	// members.
-	Links []reach.Link
-	// ScrubAgeSeconds is the longest time for which any of the broker's closed segments may have gone without a
-	// check for corruption. It is nil if the broker does not report it.
-	ScrubAgeSeconds *float64
 	// NoController is true if the broker knows of no active controller. Voters is the number of voters in the
 	// metadata quorum.
 	NoController bool
@@ -115,8 +105,8 @@ func (b Broker) name() string {
 	return fmt.Sprintf("broker %d", b.ID)
 }
 
-// Paused is the value of Broker.Silent for a broker that may accept connections but does not reply to requests.
-const Paused = "it does not answer"
+// ErrNoAnswer means that a broker may accept connections but does not reply to requests.
+var ErrNoAnswer = errors.New("it does not answer")
 
 // Controller describes a voter of the metadata quorum.
 type Controller struct {
@@ -153,7 +143,7 @@ type Replica struct {
 	InSync bool
 	Lacks  int64  // Lacks is the replica's lag behind the leader in records. It is 0 if there is none or it is unknown.
 	Down   bool   // Down is true if the replica's broker is not running.
-	Silent string // Silent explains why the broker did not report the replica's state.
+	Silent error  // Silent explains why the broker did not report the replica's state.
 	Fault  string // Fault explains why the broker does not serve the replica.
 }
 

@@ -101,8 +101,8 @@ func (r Replica) condition() string {
 		text += " is down"
 	case r.Lacks > 0:
 		text += fmt.Sprintf(" lacks %d record(s)", r.Lacks)
-	case r.Silent != "":
-		text += ": " + r.Silent
+	case r.Silent != nil:
+		text += ": " + r.Silent.Error()
 	case !r.InSync:
 		text += " has everything, but is not in sync yet"
 	}

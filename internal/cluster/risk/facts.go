@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -38,7 +39,6 @@ type Cluster struct {
 type Member struct {
 	ID             kafka.BrokerID
 	Host           string // Host is the member's machine as returned by HostOf, or "" if unknown.
-	Machine        string // Machine is the member's machine.name, or "" if it is unset or unknown.
 	Rack           string // Rack is the member's broker.rack, or "" if it has none.
 	OnlyController bool
 	Votes          bool
@@ -54,6 +54,8 @@ type Member struct {
 	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not
 	// answer". It is empty otherwise.
 	Unreliable string
+	// Facts is what the member states about itself. It is empty in an assessment from the metadata alone.
+	brokerfacts.Facts
 }
 
 // Topic describes a topic with its effective settings, its partitions and its clients.

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/web"
-	"holdfast/internal/ops"
 	"holdfast/internal/serving/chart"
+	"holdfast/internal/serving/report"
 )
 
 // RefreshEvery is how long a chart of the last hour is cached. The brokers count traffic every 5 s.
@@ -25,9 +25,8 @@ type Hour struct {
 }
 
 func loader(r *console.Request, q chart.Query) func(context.Context) (chart.Report, error) {
-	return func(ctx context.Context) (report chart.Report, err error) {
-		err = ops.ReadReport(ctx, r.SlowConn, r.SlowConn.Client.SeedBrokers()[0], chart.Route+"?"+q.Encode(), &report)
-		return report, err
+	return func(ctx context.Context) (chart.Report, error) {
+		return report.ChartRoute.With("?"+q.Encode()).Read(ctx, r.Reports())
 	}
 }
 

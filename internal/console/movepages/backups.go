@@ -7,14 +7,14 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // backupsEvery is the refresh interval of the backups page. It is long because each refresh queries every broker.
 const backupsEvery = 5 * time.Second
 
 type backupsPage struct {
-	report[archivecall.Status]
+	response[archivecall.Status]
 	Problems []archivestatus.Finding
 	Backlog  int64
 	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
@@ -22,11 +22,11 @@ type backupsPage struct {
 }
 
 func showBackups(r *console.Request) error {
-	got, err := reportOf[archivecall.Status](r, admin.ArchiveRoute, backupsEvery)
+	got, err := reportOf(r, report.ArchiveRoute, backupsEvery)
 	if err != nil {
 		return err
 	}
-	page := backupsPage{report: got, Here: bootstrapFlag(r)}
+	page := backupsPage{response: got, Here: bootstrapFlag(r)}
 	if s := got.Value; s != nil {
 		page.Problems, page.Restores = archivestatus.Findings(*s), slices.Clone(s.Restores)
 		slices.Reverse(page.Restores)

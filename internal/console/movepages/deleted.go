@@ -7,13 +7,13 @@ import (
 
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const deletedEvery = 5 * time.Second
 
 type deletedPage struct {
-	report[reassignment.Deletions]
+	response[reassignment.Deletions]
 	Topics []deleted
 	Pager  console.Pager
 }
@@ -24,11 +24,11 @@ type deleted struct {
 }
 
 func showDeleted(r *console.Request) error {
-	got, err := reportOf[reassignment.Deletions](r, admin.DeletedRoute, deletedEvery)
+	got, err := reportOf(r, report.DeletedRoute, deletedEvery)
 	if err != nil {
 		return err
 	}
-	page := deletedPage{report: got}
+	page := deletedPage{response: got}
 	if got.Value != nil {
 		var all []reassignment.DeletedTopic
 		for _, t := range slices.Backward(got.Value.Topics) {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // mirrorsEvery is the refresh interval of the mirrors page. It is long because each refresh queries every leader
@@ -19,7 +19,7 @@ import (
 const mirrorsEvery = 5 * time.Second
 
 type mirrorsPage struct {
-	report[mirrorcall.Links]
+	response[mirrorcall.Links]
 	Links  []mirrorstatus.Link
 	Topics []mirror
 	Pager  console.Pager
@@ -50,11 +50,11 @@ type mirror struct {
 }
 
 func showMirrors(r *console.Request) error {
-	got, err := reportOf[mirrorcall.Links](r, admin.MirrorsRoute, mirrorsEvery)
+	got, err := reportOf(r, report.MirrorsRoute, mirrorsEvery)
 	if err != nil {
 		return err
 	}
-	page := mirrorsPage{report: got, Here: bootstrapFlag(r)}
+	page := mirrorsPage{response: got, Here: bootstrapFlag(r)}
 	if got.Value != nil {
 		page.Links = mirrorstatus.All(*got.Value)
 	}

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/report"
 )
 
 //go:embed *.html
@@ -35,9 +36,9 @@ func Pages() console.PageSet {
 	}
 }
 
-// report holds the controller's response to an admin route, or the reason why there is none. A live page keeps
+// response holds the controller's response to an admin route, or the reason why there is none. A live page keeps
 // refreshing without a response, for example during a controller election.
-type report[T any] struct {
+type response[T any] struct {
 	Value   *T // Value is shared with other requests and must not be modified.
 	Older   bool
 	Problem *console.Problem
@@ -45,17 +46,17 @@ type report[T any] struct {
 
 // reportOf reads an admin route from the controller and caches the result for the interval `every`. It returns an
 // error unless the user may describe the cluster.
-func reportOf[T any](r *console.Request, route string, every time.Duration) (report[T], error) {
+func reportOf[T any](r *console.Request, route report.Route[T], every time.Duration) (response[T], error) {
 	if err := r.MustSeeCluster(); err != nil {
-		return report[T]{}, err
+		return response[T]{}, err
 	}
-	value, err := console.Cached(r, route, every,
-		func(ctx context.Context) (T, error) { return console.ControllerReport[T](ctx, r, route) })
+	value, err := console.Cached(r, route.Path, every,
+		func(ctx context.Context) (T, error) { return route.Read(ctx, r.Reports()) })
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport):
-		return report[T]{Older: true}, nil
+		return response[T]{Older: true}, nil
 	case err != nil:
-		return report[T]{Problem: new(console.Explain(err))}, nil
+		return response[T]{Problem: new(console.Explain(err))}, nil
 	}
-	return report[T]{Value: &value}, nil
+	return response[T]{Value: &value}, nil
 }

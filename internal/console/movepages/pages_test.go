@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const hostile = `"><img src=x onerror=alert(1)>` + "\u202e"
@@ -147,7 +148,7 @@ func (h olderHost) Dial(ctx context.Context, address string, who admin.User, fro
 type olderConn struct{ net.Conn }
 
 func (c olderConn) Write(request []byte) (int, error) {
-	for _, route := range []string{admin.MovesRoute, admin.DeletedRoute} {
+	for _, route := range []string{report.MovesRoute.Path, report.DeletedRoute.Path} {
 		request = bytes.ReplaceAll(request, []byte(route), []byte(route[:len(route)-1]+"_"))
 	}
 	return c.Conn.Write(request)

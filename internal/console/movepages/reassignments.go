@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 )
 
 type reassignmentsPage struct {
-	report[reassignment.Status]
+	response[reassignment.Status]
 	Moves []reassignmentRow
 	Pager console.Pager
 	Stuck []reassignment.StuckStatus
@@ -39,11 +39,11 @@ func (m reassignmentRow) Leaves(id kafka.BrokerID) bool { return !slices.Contain
 func (m reassignmentRow) Joins(id kafka.BrokerID) bool  { return !slices.Contains(m.From, id) }
 
 func showReassignments(r *console.Request) error {
-	got, err := reportOf[reassignment.Status](r, admin.MovesRoute, reassignmentsEvery)
+	got, err := reportOf(r, report.MovesRoute, reassignmentsEvery)
 	if err != nil {
 		return err
 	}
-	page := reassignmentsPage{report: got}
+	page := reassignmentsPage{response: got}
 	if s := got.Value; s != nil {
 		var all []reassignmentRow
 		for i, m := range slices.Concat(s.Running, s.Planned) {

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // pastPoints returns the chart points for the last `span`, in which no samples were taken, using the traffic
 // history that the brokers keep. The last point is at `now`. The history is addressed by age, so the brokers'
 // clocks need not agree.
 func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
-	const step = admin.TrafficStep
+	const step = report.TrafficStep
 	if !s.hasPast() {
 		return []point{{now, trafficBetween(nil, nil, 0)}}
 	}
@@ -49,17 +49,17 @@ func (s sample) ago(age time.Duration) sample {
 
 // countersAt returns a broker's traffic counters at an uptime of `up` milliseconds, interpolating linearly between
 // the entries of its history. `known` is false if the history does not go back that far.
-func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
+func countersAt(t report.Traffic, up int64) (_ report.Traffic, known bool) {
 	past := t.Past
 	t.Past = nil
-	next := slices.IndexFunc(past, func(note admin.Traffic) bool { return note.Up > up })
+	next := slices.IndexFunc(past, func(note report.Traffic) bool { return note.Up > up })
 	switch {
 	case up >= t.Up:
 		return t, true
 	case len(past) == 0:
-		return admin.Traffic{}, false
+		return report.Traffic{}, false
 	case next == 0: // The oldest entry also covers the step before it, so that a broker's first seconds are charted.
-		return past[0], past[0].Up-up < admin.TrafficStep.Milliseconds()
+		return past[0], past[0].Up-up < report.TrafficStep.Milliseconds()
 	case next < 0:
 		return interpolate(past[len(past)-1], t, up), true
 	}
@@ -68,7 +68,7 @@ func countersAt(t admin.Traffic, up int64) (_ admin.Traffic, known bool) {
 
 // interpolate returns the record and byte counters at the uptime `up`, between the entries a and b. The request and
 // flush latencies keep the values of a, because interpolating them would give fractional counts.
-func interpolate(a, b admin.Traffic, up int64) admin.Traffic {
+func interpolate(a, b report.Traffic, up int64) report.Traffic {
 	share := float64(up-a.Up) / float64(b.Up-a.Up)
 	a.RecordsIn += int64(share * float64(b.RecordsIn-a.RecordsIn))
 	a.BytesIn += int64(share * float64(b.BytesIn-a.BytesIn))

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/ops/doctor"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -128,8 +128,7 @@ func (p *pages) checkHealth(r *console.Request) (healthSummary, error) {
 // risksOfLarge returns the risk report for a large cluster. The report contains only the number of tolerated broker
 // failures, which is computed from the metadata.
 func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk.Report {
-	report := risk.Report{Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
-	m, err := console.ControllerReport[risk.Margin](ctx, r, admin.RisksRoute)
+	m, err := report.RisksRoute.Read(ctx, r.Reports())
 	if err != nil {
 		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
 	}
@@ -137,8 +136,8 @@ func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk
 	for _, b := range h.Seen.Brokers {
 		uncertain = uncertain || !b.Fenced && b.WhyUnreliable() != ""
 	}
-	report.Margin = m.WithUncertainty(uncertain)
-	return report
+	return risk.Report{Margin: m.WithUncertainty(uncertain),
+		Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
 }
 
 // summarise reduces the health and risk reports to what the page shows, dropping the data that grows with the
@@ -155,7 +154,7 @@ func summarise(at time.Time, h health.Health, report risk.Report) healthSummary 
 			continue
 		}
 		v.Registered++
-		if !b.Fenced && b.Silent == "" {
+		if !b.Fenced && b.Silent == nil {
 			v.Answering++
 		}
 	}

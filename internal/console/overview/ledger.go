@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 
 // ledger holds the loss ledger entries to display, with counts over the whole ledger.
 type ledger struct {
-	Entries             []admin.Incident
+	Entries             []report.Incident
 	Total, Losses, Open int
 	Pager               console.Pager
 }
@@ -36,7 +36,7 @@ func readLedger(ctx context.Context, r *console.Request) (l ledger, err error) {
 	if err != nil {
 		return l, err
 	}
-	var others []admin.Incident
+	var others []report.Incident
 	for _, x := range slices.Backward(entries) {
 		if x.Loss {
 			l.Losses++

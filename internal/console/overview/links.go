@@ -5,9 +5,8 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // linksEvery is how long the state of the mirror links is cached. It is long because loading the state queries
@@ -26,7 +25,7 @@ type linkLine struct {
 // section of the page shows the reason.
 func linksNow(r *console.Request) []linkLine {
 	lines, err := console.CachedIfReady(r, "", linksEvery, func(ctx context.Context) (lines []linkLine, _ error) {
-		all, err := console.ControllerReport[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
+		all, err := report.MirrorsRoute.Read(ctx, r.Reports())
 		for _, l := range mirrorstatus.All(all) {
 			lines = append(lines, linkLine{l.Name, l.State, l.Pattern != "", l.Window})
 		}

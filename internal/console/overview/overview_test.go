@@ -12,7 +12,7 @@ import (
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestOverview_FollowsTheCluster(t *testing.T) {
@@ -102,12 +102,12 @@ func TestHistory_ShowsAGap_WhereBrokersTellNoPast(t *testing.T) {
 }
 
 // steady returns the traffic report of a broker that has received `perSecond` records each second since it started.
-func steady(up time.Duration, perSecond int64) admin.Traffic {
-	at := func(d time.Duration) admin.Traffic {
-		return admin.Traffic{Started: 1, Up: d.Milliseconds(), RecordsIn: perSecond * d.Milliseconds() / 1000}
+func steady(up time.Duration, perSecond int64) report.Traffic {
+	at := func(d time.Duration) report.Traffic {
+		return report.Traffic{Started: 1, Up: d.Milliseconds(), RecordsIn: perSecond * d.Milliseconds() / 1000}
 	}
 	now := at(up)
-	for d := max(0, up-admin.TrafficKept-admin.TrafficStep).Truncate(admin.TrafficStep); d <= up; d += admin.TrafficStep {
+	for d := max(0, up-report.TrafficKept-report.TrafficStep).Truncate(report.TrafficStep); d <= up; d += report.TrafficStep {
 		now.Past = append(now.Past, at(d))
 	}
 	return now

@@ -6,10 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const reassignmentsEvery = 4 * time.Second
@@ -31,7 +30,7 @@ func currentReassignments(r *console.Request) *reassignSummary {
 		if err != nil || len(list.Topics) == 0 {
 			return nil, err
 		}
-		s, err := console.ControllerReport[reassignment.Status](ctx, r, admin.MovesRoute)
+		s, err := report.MovesRoute.Read(ctx, r.Reports())
 		if err != nil || s.RunningCount+s.PlannedCount == 0 {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package overview
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"math"
 	"slices"
@@ -12,7 +11,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/console/charts"
 	"holdfast/internal/ops"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 	// pastWait is how long the page waits for the brokers' traffic history, to avoid starting with empty charts.
 	pastWait = time.Second
 	// chartWindow is the time span that the traffic charts cover.
-	chartWindow = admin.TrafficKept
+	chartWindow = report.TrafficKept
 )
 
 // These constants are the indexes into point.values. A value of NaN means unknown.
@@ -45,7 +44,7 @@ type point struct {
 }
 
 // sample holds the traffic counters of the brokers that responded, by broker id.
-type sample map[int32]admin.Traffic
+type sample map[int32]report.Traffic
 
 // history holds the recent traffic points, shared by all users. Only users who may describe the cluster add samples
 // or see the history.
@@ -93,19 +92,18 @@ func (p *pages) sample(ctx context.Context, r *console.Request) error {
 	if !p.history.begin(now) {
 		return nil
 	}
-	route := admin.TrafficRoute
+	route := report.TrafficRoute
 	if p.history.hasGap(now) {
-		route = admin.TrafficPastRoute
+		route = report.TrafficPastRoute
 	}
 	var silent []int32
-	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
-		var x admin.Traffic
-		if why != "" || json.Unmarshal(body, &x) != nil || x.Started == 0 {
-			silent = append(silent, d.Broker)
-			return
+	for _, reply := range ops.ReadEach(ctx, endpoints, route) {
+		if reply.Err != nil {
+			silent = append(silent, reply.From.Broker)
+			continue
 		}
-		counted[d.Broker] = x
-	})
+		counted[reply.From.Broker] = reply.Value
+	}
 	slices.Sort(silent)
 	p.history.add(now, counted, silent...)
 	return nil

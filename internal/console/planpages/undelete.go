@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const deletedURL = "/deleted"
@@ -50,7 +50,7 @@ func deletedTopicOf(r *console.Request) (reassignment.DeletedTopic, error) {
 	if err := r.MustSeeCluster(); err != nil {
 		return reassignment.DeletedTopic{}, err
 	}
-	kept, err := console.ControllerReport[reassignment.Deletions](r.Context(), r, admin.DeletedRoute)
+	kept, err := report.DeletedRoute.Read(r.Context(), r.Reports())
 	if err != nil && !errors.Is(err, ops.ErrNoSuchReport) {
 		return reassignment.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
 	}

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // undeleteWindow says whether, and for how long, a topic deletion can be undone. The zero value means that the
@@ -31,7 +31,7 @@ func undeleteWindowOf(r *console.Request, d plan.TopicDeletion) undeleteWindow {
 	}
 	var kept reassignment.Deletions
 	if err == nil {
-		kept, err = console.ControllerReport[reassignment.Deletions](r.Context(), r, admin.DeletedRoute+"?topics=0")
+		kept, err = report.DeletedRoute.With("?topics=0").Read(r.Context(), r.Reports())
 	}
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport), err == nil && kept.KeptForMs <= 0:

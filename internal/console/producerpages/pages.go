@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/dropadvice"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 //go:embed *.html
@@ -58,15 +58,15 @@ type page struct {
 }
 
 func loadReport(r *console.Request) (producerReport, error) {
-	route := admin.ProducersRoute + "?" + drop.FilterOf(r.URL.Query()).Query().Encode()
-	return console.Cached(r, route, refreshInterval, func(ctx context.Context) (producerReport, error) {
-		report, err := console.ControllerReport[drop.Report](ctx, r, route)
+	route := report.ProducersRoute.With("?" + drop.FilterOf(r.URL.Query()).Query().Encode())
+	return console.Cached(r, route.Path, refreshInterval, func(ctx context.Context) (producerReport, error) {
+		got, err := route.Read(ctx, r.Reports())
 		if err != nil {
 			return producerReport{}, err
 		}
-		all := dropadvice.Explain(report.Producers)
+		all := dropadvice.Explain(got.Producers)
 		slices.SortStableFunc(all, dropadvice.WorstFirst)
-		return producerReport{all, report.BlindSpots, dropadvice.Limits(report)}, nil
+		return producerReport{all, got.BlindSpots, dropadvice.Limits(got)}, nil
 	})
 }
 

@@ -108,8 +108,8 @@ func sizesOn(r *console.Request, m member) map[string]int64 {
 	// The error is ignored, and the page shows the sizes as unknown.
 	sizes, _ := console.Cached(r, fmt.Sprint("sizes/", m.ID), sizesTTL, func(ctx context.Context) (map[string]int64, error) {
 		results := describeLogDirs(ctx, r, []int32{m.ID}, logDirsRequest())
-		if why := results.failed[m.ID]; why != "" {
-			return nil, errors.New(why) // Return an error, because errors are cached only briefly.
+		if err := results.failed[m.ID]; err != nil {
+			return nil, err // Return an error, because errors are cached only briefly.
 		}
 		sizes := map[string]int64{}
 		for at, replica := range results.byBroker[m.ID] {
@@ -135,7 +135,7 @@ func showBrokerSettings(r *console.Request) error {
 		return err
 	}
 	if err != nil {
-		return r.Render(m.page("no-settings", failureReason(err)))
+		return r.Render(m.page("no-settings", failureReason(err).Error()))
 	}
 	return r.Render(m.page("settings", newSettingsPage(r, all)))
 }

@@ -3,6 +3,7 @@ package topicpages
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // membersEvery is the refresh interval of the broker pages.
@@ -36,8 +38,8 @@ type member struct {
 	Stage string
 	// Status is the node's own status report. It is nil if the node did not respond (Silent has the reason) or the
 	// user may not describe the cluster.
-	Status *admin.BrokerStatus
-	Silent string
+	Status *report.BrokerStatus
+	Silent error
 }
 
 // membersOf returns all registered nodes, sorted by id. The list is cached and must not be modified.
@@ -53,9 +55,9 @@ func membersOf(r *console.Request) ([]member, error) {
 		if err != nil {
 			return nil, fmt.Errorf("list the brokers: %w", err)
 		}
-		var results brokerResults[admin.BrokerStatus]
+		var results brokerResults[report.BrokerStatus]
 		if sees {
-			results = queryRoute[admin.BrokerStatus](ctx, r, allMembers, "/v1/status")
+			results = queryRoute(ctx, r, allMembers, report.StatusRoute)
 		} else {
 			results.failed = unresponsiveAmong(ctx, r, resp.Brokers)
 		}
@@ -65,7 +67,7 @@ func membersOf(r *console.Request) ([]member, error) {
 
 // newMembers merges the brokers from a DescribeCluster response with the nodes' status reports, which also name
 // nodes that clients cannot see. The result is sorted by id.
-func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResults[admin.BrokerStatus]) (list []member) {
+func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResults[report.BrokerStatus]) (list []member) {
 	for _, b := range listed {
 		m := member{ID: b.NodeID, Fenced: b.IsFenced}
 		if b.Host != "" {
@@ -76,7 +78,7 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResu
 		}
 		list = append(list, m)
 	}
-	newest := admin.QuorumStatus{Leader: kafka.NoBroker}
+	newest := report.QuorumStatus{Leader: kafka.NoBroker}
 	for _, s := range statuses.byBroker {
 		if q := s.Quorum; q.Term > newest.Term || q.Term == newest.Term && q.Leader > newest.Leader {
 			newest = q
@@ -106,8 +108,8 @@ func newMembers(listed []kmsg.DescribeClusterResponseBroker, statuses brokerResu
 
 // stageOf returns the removal stage of a node according to the broker with the newest metadata, or "" if the node
 // is not being removed.
-func stageOf(id int32, statuses brokerResults[admin.BrokerStatus]) string {
-	var newest admin.BrokerStatus
+func stageOf(id int32, statuses brokerResults[report.BrokerStatus]) string {
+	var newest report.BrokerStatus
 	for _, s := range statuses.byBroker {
 		if s.Quorum.Applied > newest.Quorum.Applied {
 			newest = s
@@ -128,7 +130,7 @@ func (m member) State() statusLabel {
 		return statusLabel{bad, "disk hangs", m.checkReason(healthcheck.DiskHangs)}
 	case m.Fenced:
 		return statusLabel{bad, "down", "the controller has fenced this broker: it has stopped, is unreachable, or has not caught up"}
-	case m.Silent != "":
+	case m.Silent != nil:
 		return unresponsiveLabel(m.Silent)
 	case m.Status == nil:
 		return statusLabel{Word: "registered"}
@@ -156,11 +158,11 @@ func (m member) checkReason(cause healthcheck.Cause) string {
 }
 
 // unresponsiveLabel returns the status label for a broker that did not respond for the reason `why`.
-func unresponsiveLabel(why string) statusLabel {
-	if why == ops.Late {
-		return statusLabel{busy, "slow", why}
+func unresponsiveLabel(why error) statusLabel {
+	if errors.Is(why, ops.ErrLate) {
+		return statusLabel{busy, "slow", why.Error()}
 	}
-	return statusLabel{warning, "silent", why}
+	return statusLabel{warning, "silent", why.Error()}
 }
 
 // Checks returns the node's own health checks and its broken peer links, worst first.
@@ -188,7 +190,7 @@ func (m member) Started() time.Time { return time.UnixMilli(int64(m.Status.Start
 
 // disk is the status of the file system that holds a broker's data directory.
 type disk struct {
-	*admin.DiskStatus
+	*brokerfacts.Disk
 	Used int64
 	Tone tone
 	// FlushMillis is the mean duration of a journal flush, in milliseconds.
@@ -201,7 +203,7 @@ func (m member) Disk() *disk {
 		return nil
 	}
 	s := m.Status.Disk
-	d := &disk{DiskStatus: s, Used: s.Total - s.Free, Tone: good}
+	d := &disk{Disk: s, Used: s.Total - s.Free, Tone: good}
 	switch {
 	case s.Full || s.Failed || s.Hangs:
 		d.Tone = bad
@@ -283,8 +285,8 @@ func loadOf(r *console.Request) *loadmeter.Status {
 	if !r.SeesCluster() {
 		return nil
 	}
-	load, err := console.CachedIfReady(r, admin.LoadRoute, listEvery, func(ctx context.Context) (loadmeter.Status, error) {
-		return console.ControllerReport[loadmeter.Status](ctx, r, admin.LoadRoute)
+	load, err := console.CachedIfReady(r, report.LoadRoute.Path, listEvery, func(ctx context.Context) (loadmeter.Status, error) {
+		return report.LoadRoute.Read(ctx, r.Reports())
 	})
 	if err != nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/console"
 	"holdfast/internal/ops/plan"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -47,7 +47,7 @@ type weakWriters struct {
 }
 
 type weakWriter struct {
-	admin.WeakClient
+	report.WeakClient
 	Outcome statusLabel
 }
 
@@ -68,9 +68,9 @@ func ackSettingsOf(r *console.Request, t topic) (ackSettings, error) {
 func durabilityOf(r *console.Request, t topic) (p durabilityInfo) {
 	var err error
 	if p.ackSettings, err = ackSettingsOf(r, t); err == nil && r.SeesCluster() {
-		policy, route := p.AcksPolicy, admin.WeakAcksRoute+admin.Selection{Topic: t.name}.Query()
+		policy, route := p.AcksPolicy, report.WeakAcksRoute.With(report.Selection{Topic: t.name}.Query())
 		p.Weak, err = console.Cached(r, t.name+"/"+policy, durabilityTTL, func(ctx context.Context) (*weakWriters, error) {
-			return newWeakWriters(t.name, policy, queryRoute[admin.WeakAckStatus](ctx, r, replicaBrokers(t.partitions), route)), nil
+			return newWeakWriters(t.name, policy, queryRoute(ctx, r, replicaBrokers(t.partitions), route)), nil
 		})
 	}
 	if err != nil {
@@ -81,13 +81,13 @@ func durabilityOf(r *console.Request, t topic) (p durabilityInfo) {
 
 // newWeakWriters sums the brokers' counts of acks=0 and acks=1 batches for one topic. It filters by topic because
 // older brokers report all topics.
-func newWeakWriters(topic, policy string, statuses brokerResults[admin.WeakAckStatus]) *weakWriters {
-	w, batches := &weakWriters{Missing: statuses.missing()}, map[admin.WeakClient]int64{}
+func newWeakWriters(topic, policy string, statuses brokerResults[report.WeakAckStatus]) *weakWriters {
+	w, batches := &weakWriters{Missing: statuses.missing()}, map[report.WeakClient]int64{}
 	for _, s := range statuses.byBroker {
 		w.Others += s.Topics[topic].Zero + s.Topics[topic].One
 		for _, c := range s.Clients {
 			if c.Topic == topic {
-				batches[admin.WeakClient{ClientID: c.ClientID, Acks: c.Acks}] += c.Batches
+				batches[report.WeakClient{ClientID: c.ClientID, Acks: c.Acks}] += c.Batches
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package topicpages
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,9 +23,9 @@ type brokerLiveness struct {
 func livenessOf(members []member) (p brokerLiveness) {
 	for _, m := range members {
 		switch {
-		case m.Fenced, m.Silent == healthcheck.Paused, m.Status != nil && m.Status.Fitness() == healthcheck.Unwritable:
+		case m.Fenced, errors.Is(m.Silent, healthcheck.ErrNoAnswer), m.Status != nil && m.Status.Fitness() == healthcheck.Unwritable:
 			p.absent = append(p.absent, kafka.BrokerID(m.ID))
-		case m.Silent == ops.Late:
+		case errors.Is(m.Silent, ops.ErrLate):
 			p.late = append(p.late, m.ID)
 		}
 	}
@@ -42,7 +43,7 @@ func (p brokerLiveness) isUnconfirmed(of kmsg.MetadataResponseTopicPartition) bo
 
 // unresponsiveAmong returns the unfenced brokers that do not respond to a request, with the reason for each. It
 // needs no permissions.
-func unresponsiveAmong(ctx context.Context, r *console.Request, listed []kmsg.DescribeClusterResponseBroker) map[int32]string {
+func unresponsiveAmong(ctx context.Context, r *console.Request, listed []kmsg.DescribeClusterResponseBroker) map[int32]error {
 	var ids []int32
 	for _, b := range listed {
 		if !b.IsFenced {

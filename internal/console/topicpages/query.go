@@ -2,7 +2,6 @@ package topicpages
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -17,6 +16,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/report"
 )
 
 const (
@@ -119,11 +119,11 @@ func replicaBrokers(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 // that gave none.
 type brokerResults[T any] struct {
 	byBroker map[int32]T
-	failed   map[int32]string
+	failed   map[int32]error
 }
 
 func newBrokerResults[T any]() brokerResults[T] {
-	return brokerResults[T]{byBroker: map[int32]T{}, failed: map[int32]string{}}
+	return brokerResults[T]{byBroker: map[int32]T{}, failed: map[int32]error{}}
 }
 
 // missing returns one message for each broker without a result, including the reason.
@@ -156,30 +156,29 @@ func queryBrokers[T any](ctx context.Context, brokers []int32, query func(ctx co
 }
 
 // failureReason turns the error of a broker request into a reason to show to the user.
-func failureReason(err error) string {
+func failureReason(err error) error {
 	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
-		return "it answers " + refusal.Message
+		return errors.New("it answers " + refusal.Message)
 	}
 	if errors.Is(err, kafka.ErrUnsupportedVersion) {
-		return "it runs an older version"
+		return ops.ErrOlderVersion
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return ops.Late
+		return ops.ErrLate
 	}
-	return healthcheck.Paused
+	return healthcheck.ErrNoAnswer
 }
 
 // allMembers is the nil broker list, which makes queryRoute query every cluster member, including members that are
 // not in the client's metadata.
 var allMembers []int32
 
-// queryRoute reads an admin route from each of the brokers and decodes the JSON responses. The user needs DESCRIBE
-// permission on the cluster.
-func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route string) brokerResults[T] {
-	a, why := newBrokerResults[T](), healthcheck.Paused
+// queryRoute reads an admin route from each of the brokers. The user needs DESCRIBE permission on the cluster.
+func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32, route report.Route[T]) brokerResults[T] {
+	a, why := newBrokerResults[T](), healthcheck.ErrNoAnswer
 	endpoints, err := r.AdminEndpoints()
 	if err != nil {
-		why = "it cannot be asked: " + err.Error()
+		why = fmt.Errorf("it cannot be asked: %w", err)
 	}
 	for _, id := range brokers {
 		a.failed[id] = why
@@ -193,20 +192,16 @@ func queryRoute[T any](ctx context.Context, r *console.Request, brokers []int32,
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
-		if why == healthcheck.Paused && !d.IsShut() && ctx.Err() != nil {
-			why = ops.Late
+	for _, reply := range ops.ReadEach(ctx, endpoints, route) {
+		switch id := reply.From.Broker; {
+		case reply.TimedOut:
+			a.failed[id] = ops.ErrLate
+		case reply.Err != nil:
+			a.failed[id] = reply.Err
+		default:
+			a.byBroker[id] = reply.Value
+			delete(a.failed, id)
 		}
-		var report T
-		if why == "" && json.Unmarshal(body, &report) != nil {
-			why = "its report cannot be read"
-		}
-		if why != "" {
-			a.failed[d.Broker] = why
-			return
-		}
-		a.byBroker[d.Broker] = report
-		delete(a.failed, d.Broker)
-	})
+	}
 	return a
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // partition combines a partition's metadata with the reports of its brokers. End offsets are exclusive, and an
@@ -17,12 +17,12 @@ type partition struct {
 	Start, HighWatermark, End int64
 	Replicas                  []replica
 	// Lead is the leader's report, or nil if there is none.
-	Lead *admin.PartitionStatus
+	Lead *report.PartitionStatus
 	// The following fields can come from any replica's report.
 	MinISR    int
 	PageCache bool
-	Forced    *admin.ForcedStatus
-	GivenUp   []admin.GivenUp
+	Forced    *report.ForcedStatus
+	GivenUp   []report.GivenUp
 	electable []kafka.BrokerID
 	isMirror  bool
 	// committed is the offset range known to be committed. It comes from the leader, or else from the highest
@@ -51,19 +51,20 @@ type replica struct {
 	Down bool
 	// Silent is the reason why the replica's broker gave no report. Fault is the reason why the replica is not
 	// serving.
-	Silent, Fault string
-	diskFull      bool
-	demoted       bool
-	beingAdded    bool // beingAdded is true if a reassignment is adding this replica to replace another.
+	Silent     error
+	Fault      string
+	diskFull   bool
+	demoted    bool
+	beingAdded bool // beingAdded is true if a reassignment is adding this replica to replace another.
 }
 
 // reports holds each broker's status report for its replicas of one topic.
-type reports = brokerResults[admin.PartitionStatuses]
+type reports = brokerResults[report.PartitionStatuses]
 
 // reportOf returns a broker's report for its replica of partition `index`, or nil if there is none.
-func reportOf(results reports, broker, index int32) *admin.PartitionStatus {
+func reportOf(results reports, broker, index int32) *report.PartitionStatus {
 	list := results.byBroker[broker].Partitions
-	at := slices.IndexFunc(list, func(s admin.PartitionStatus) bool { return int32(s.Index) == index })
+	at := slices.IndexFunc(list, func(s report.PartitionStatus) bool { return int32(s.Index) == index })
 	if at < 0 {
 		return nil
 	}
@@ -113,7 +114,7 @@ func newPartition(m kmsg.MetadataResponseTopicPartition, results reports) partit
 }
 
 // mergeReport merges the partition-wide fields of one replica's report into p.
-func (p *partition) mergeReport(own *admin.PartitionStatus) {
+func (p *partition) mergeReport(own *report.PartitionStatus) {
 	p.MinISR, p.electable = own.MinISR, own.Electable
 	p.PageCache = p.PageCache || own.PageCache
 	p.committed = offsetRange{max(p.committed.start, int64(own.LogStart)), max(p.committed.end, int64(own.HighWatermark))}
@@ -121,7 +122,7 @@ func (p *partition) mergeReport(own *admin.PartitionStatus) {
 		p.Forced = f
 	}
 	for _, g := range own.GivenUp {
-		if !slices.ContainsFunc(p.GivenUp, func(x admin.GivenUp) bool { return x.From <= g.From && g.To <= x.To }) {
+		if !slices.ContainsFunc(p.GivenUp, func(x report.GivenUp) bool { return x.From <= g.From && g.To <= x.To }) {
 			p.GivenUp = append(p.GivenUp, g)
 		}
 	}
@@ -129,7 +130,7 @@ func (p *partition) mergeReport(own *admin.PartitionStatus) {
 
 // applyOwnReport fills in the replica's offsets, size and fault from its own broker's report. A nil report means
 // that the replica's log is not open.
-func (x *replica) applyOwnReport(own *admin.PartitionStatus) {
+func (x *replica) applyOwnReport(own *report.PartitionStatus) {
 	if own == nil {
 		x.Fault = "its log is not open"
 		return
@@ -138,8 +139,8 @@ func (x *replica) applyOwnReport(own *admin.PartitionStatus) {
 }
 
 // applyLeaderReport overrides the replica's role, lag and offsets with the leader's view of that follower.
-func (x *replica) applyLeaderReport(followers []admin.FollowerStatus) {
-	at := slices.IndexFunc(followers, func(f admin.FollowerStatus) bool { return int32(f.Broker) == x.Broker })
+func (x *replica) applyLeaderReport(followers []report.FollowerStatus) {
+	at := slices.IndexFunc(followers, func(f report.FollowerStatus) bool { return int32(f.Broker) == x.Broker })
 	if at < 0 {
 		return
 	}
@@ -186,7 +187,7 @@ func (x replica) State() statusLabel {
 	switch {
 	case x.Down:
 		return statusLabel{bad, "down", "the cluster reports this broker as offline"}
-	case x.Silent != "":
+	case x.Silent != nil:
 		return unresponsiveLabel(x.Silent)
 	case x.Fault != "":
 		return statusLabel{bad, "offline", x.Fault}

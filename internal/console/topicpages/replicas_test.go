@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // scene is the reported state of a partition that broker 1 leads in epoch 4, with 100 records on all three brokers.
@@ -23,28 +23,28 @@ type scene struct {
 }
 
 func newScene() *scene {
-	s := &scene{told: newBrokerResults[admin.PartitionStatuses](),
+	s := &scene{told: newBrokerResults[report.PartitionStatuses](),
 		m: kmsg.MetadataResponseTopicPartition{Leader: 1, LeaderEpoch: 4, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}}
 	for _, id := range s.m.Replicas {
-		s.told.byBroker[id] = admin.PartitionStatuses{Partitions: []admin.PartitionStatus{
+		s.told.byBroker[id] = report.PartitionStatuses{Partitions: []report.PartitionStatus{
 			{Leader: 1, LeaderEpoch: 4, Leading: id == 1, MinISR: 2, HighWatermark: 100, Durable: 100, LogEnd: 100}}}
 	}
-	s.own(1).Followers = []admin.FollowerStatus{
+	s.own(1).Followers = []report.FollowerStatus{
 		{Broker: 2, FetchEnd: 100, Durable: 100, InSync: true}, {Broker: 3, FetchEnd: 100, Durable: 100, InSync: true}}
 	return s
 }
 
-func (s *scene) own(id int32) *admin.PartitionStatus { return &s.told.byBroker[id].Partitions[0] }
+func (s *scene) own(id int32) *report.PartitionStatus { return &s.told.byBroker[id].Partitions[0] }
 
-func (s *scene) follower(id int32) *admin.FollowerStatus { return &s.own(1).Followers[id-2] }
+func (s *scene) follower(id int32) *report.FollowerStatus { return &s.own(1).Followers[id-2] }
 
-func (s *scene) silence(id int32, why string) {
+func (s *scene) silence(id int32, why error) {
 	delete(s.told.byBroker, id)
 	s.told.failed[id] = why
 }
 
 func (s *scene) fill(id int32) {
-	s.told.byBroker[id] = admin.PartitionStatuses{Partitions: s.told.byBroker[id].Partitions, DiskFull: true}
+	s.told.byBroker[id] = report.PartitionStatuses{Partitions: s.told.byBroker[id].Partitions, DiskFull: true}
 }
 
 // write adds five durable records on the leader and on broker 2.
@@ -68,10 +68,10 @@ func TestWrites(t *testing.T) {
 			"offset 100 waits for brokers 1 and 3 to write it to disk"},
 		{"no disk is waited for in page-cache mode", func(s *scene) { s.write(); s.own(1).Durable, s.own(1).PageCache = 0, true }, busy,
 			"offset 100 waits for broker 3 to copy it"},
-		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, healthcheck.Paused) }, warning,
+		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, healthcheck.ErrNoAnswer) }, warning,
 			"offset 100 waits for broker 3, which did not"},
-		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.Paused) }, warning, "the next write waits for broker 3"},
-		{"an old follower is not gone", func(s *scene) { s.silence(3, "it runs an older version") }, good, "brokers 1, 2 and 3"},
+		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.ErrNoAnswer) }, warning, "the next write waits for broker 3"},
+		{"an old follower is not gone", func(s *scene) { s.silence(3, ops.ErrOlderVersion) }, good, "brokers 1, 2 and 3"},
 		{"nobody waits for who is out", func(s *scene) { s.follower(3).InSync = false }, good, "on disk at brokers 1 and 2"},
 		{"but for who joins", func(s *scene) { s.write(); s.follower(3).InSync, s.follower(3).Joining = false, true }, busy,
 			"broker 3 to copy"},
@@ -79,14 +79,16 @@ func TestWrites(t *testing.T) {
 			"1 in sync, min.insync.replicas is 2"},
 		{"a full disk", func(s *scene) {
 			s.own(1).Refused = "NOT_ENOUGH_REPLICAS"
-			s.told.byBroker[1] = admin.PartitionStatuses{Partitions: s.told.byBroker[1].Partitions, DiskFull: true}
+			s.told.byBroker[1] = report.PartitionStatuses{Partitions: s.told.byBroker[1].Partitions, DiskFull: true}
 		}, bad, "the disk of broker 1 is full"},
 		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
 		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
-		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.Paused) }, warning, "broker 1 is the leader, but it does not answer"},
+		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer) }, warning,
+			"broker 1 is the leader, but it does not answer"},
 		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
 			"broker 2 is the leader, but it has not begun"},
-		{"no leader", func(s *scene) { s.silence(1, healthcheck.Paused); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad, "wait for broker 1"},
+		{"no leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad,
+			"wait for broker 1"},
 	} {
 		s := newScene()
 		c.change(s)
@@ -101,7 +103,7 @@ func TestWrites(t *testing.T) {
 func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	s := newScene()
 	s.own(2).Durable, s.own(2).LogEnd = 90, 90
-	s.silence(3, healthcheck.Paused)
+	s.silence(3, healthcheck.ErrNoAnswer)
 	for _, x := range newPartition(s.m, s.told).Replicas {
 		if x.Durable != 100 {
 			t.Errorf("broker %d has the durable end %d", x.Broker, x.Durable)
@@ -113,7 +115,7 @@ func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 // still drawn as committed.
 func TestPicture_WithoutTheLeader(t *testing.T) {
 	s := newScene()
-	s.silence(1, healthcheck.Paused)
+	s.silence(1, healthcheck.ErrNoAnswer)
 	s.own(2).HighWatermark, s.own(3).Durable, s.own(3).LogEnd = 98, 102, 102
 	p := newPartition(s.m, s.told)
 	v := p.Chart()
@@ -160,13 +162,13 @@ func percentOf(t *testing.T, width string) float64 {
 // Weak-acks reports are filtered by topic, because an older broker reports all topics. Batches of clients that a
 // broker does not name are counted as others.
 func TestWeakWriters_AreAddedUp(t *testing.T) {
-	told := newBrokerResults[admin.WeakAckStatus]()
-	told.byBroker[1] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
-		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5},
+	told := newBrokerResults[report.WeakAckStatus]()
+	told.byBroker[1] = report.WeakAckStatus{Topics: map[string]report.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},
+		Clients: []report.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 5},
 			{Topic: "secret", ClientID: "b", Acks: 1, Batches: 9}}}
-	told.byBroker[2] = admin.WeakAckStatus{Topics: map[string]admin.WeakAcks{"t": {One: 2}},
-		Clients: []admin.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 2}}}
-	told.failed[3] = healthcheck.Paused
+	told.byBroker[2] = report.WeakAckStatus{Topics: map[string]report.WeakAcks{"t": {One: 2}},
+		Clients: []report.WeakClient{{Topic: "t", ClientID: "a", Acks: 1, Batches: 2}}}
+	told.failed[3] = healthcheck.ErrNoAnswer
 	w := newWeakWriters("t", "allow", told)
 	if len(w.Rows) != 1 || w.Rows[0].Batches != 7 || w.Rows[0].Outcome.Tone != bad || w.Others != 4 || len(w.Missing) != 1 {
 		t.Errorf("got %+v", w)
@@ -185,9 +187,9 @@ func TestALateAnswerIsNoSilence(t *testing.T) {
 
 func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 	for want, third := range map[string]member{
-		"in sync":     {ID: 3, Status: &admin.BrokerStatus{}},
-		"not in sync": {ID: 3, Status: &admin.BrokerStatus{Checks: []admin.CheckStatus{{Cause: healthcheck.DiskFull}}}},
-		"unknown":     {ID: 3, Silent: ops.Late},
+		"in sync":     {ID: 3, Status: &report.BrokerStatus{}},
+		"not in sync": {ID: 3, Status: &report.BrokerStatus{Checks: []report.CheckStatus{{Cause: healthcheck.DiskFull}}}},
+		"unknown":     {ID: 3, Silent: ops.ErrLate},
 	} {
 		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, liveness: livenessOf([]member{third})}
 		if got := x.state().Word; got != want {

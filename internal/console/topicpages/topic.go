@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // rowsPerSecond sets the refresh interval of a topic's page: the interval is one second, plus a second for every
@@ -105,8 +105,8 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	var spans map[topicPartition]offsetRange
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
-		s := admin.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
-		results = queryRoute[admin.PartitionStatuses](ctx, r, replicaBrokers(t.partitions), admin.PartitionsRoute+s.Query())
+		s := report.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
+		results = queryRoute(ctx, r, replicaBrokers(t.partitions), report.PartitionsRoute.With(s.Query()))
 	} else {
 		spans = offsetRangesOf(ctx, r, []topic{t})
 	}

@@ -2,6 +2,7 @@ package topicpages
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,10 +17,13 @@ func (p *partition) Writes() statusLabel {
 	}
 	leader := p.leader()
 	switch {
-	case p.Lead == nil && leader.Silent == "" && leader.Durable == unknown && leader.Fault == "":
+	case p.Lead == nil && leader.Silent == nil && leader.Durable == unknown && leader.Fault == "":
 		return statusLabel{} // No broker was queried for a report.
 	case p.Lead == nil:
-		why := cmp.Or(leader.Silent, leader.Fault, "it has not begun to lead yet")
+		why := cmp.Or(leader.Fault, "it has not begun to lead yet")
+		if leader.Silent != nil {
+			why = leader.Silent.Error()
+		}
 		return statusLabel{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
 	case p.Lead.Refused != "" && leader.diskFull:
 		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
@@ -120,4 +124,4 @@ func (p *partition) idleLabel() statusLabel {
 
 // isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely
 // cannot send a report, such as an older version.
-func (x replica) isAbsent() bool { return x.Down || x.Silent == healthcheck.Paused }
+func (x replica) isAbsent() bool { return x.Down || errors.Is(x.Silent, healthcheck.ErrNoAnswer) }

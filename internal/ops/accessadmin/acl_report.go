@@ -3,7 +3,6 @@ package accessadmin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,7 +19,7 @@ import (
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // AccessReport combines, from all brokers, the ACL mode and the requests that the ACLs deny or would deny.
@@ -76,24 +75,22 @@ type MissingPermission struct {
 
 // Report fetches the ACL denials that each node has recorded and merges them into one report.
 func Report(ctx context.Context, m kadm.Metadata, endpoints []ops.Door) (AccessReport, error) {
-	var all []admin.AccessStatus
+	var all []report.AccessStatus
 	unasked := map[int32]string{}
 	for _, b := range m.Brokers {
 		unasked[b.NodeID] = "it has no admin listener"
 	}
-	ops.AskDoors(ctx, endpoints, "/v1/access", func(d ops.Door, body []byte, why string) {
-		var s admin.AccessStatus
-		if why == "" && json.Unmarshal(body, &s) != nil {
-			why = "its admin listener answers something else"
-		}
-		if d.Cluster != "" && d.Cluster != m.Cluster {
-			why = "a broker of another cluster answers at its address"
-		}
-		if unasked[d.Broker] = why; why == "" {
+	for _, r := range ops.ReadEach(ctx, endpoints, report.AccessRoute) {
+		switch d := r.From; {
+		case d.Cluster != "" && d.Cluster != m.Cluster:
+			unasked[d.Broker] = "a broker of another cluster answers at its address"
+		case r.Err != nil:
+			unasked[d.Broker] = r.Err.Error()
+		default:
 			delete(unasked, d.Broker)
-			all = append(all, s)
+			all = append(all, r.Value)
 		}
-	})
+	}
 	if len(all) == 0 {
 		return AccessReport{}, fmt.Errorf("no broker tells what it has seen: %s", firstReason(unasked))
 	}
@@ -111,11 +108,11 @@ func firstReason(unasked map[int32]string) string {
 }
 
 // joinAccess merges the access statuses of several brokers into one report.
-func joinAccess(all []admin.AccessStatus) AccessReport {
+func joinAccess(all []report.AccessStatus) AccessReport {
 	r := AccessReport{Mode: all[0].Mode, Refused: []RefusedUser{}}
 	users := map[kafka.Principal]map[refusedKey]*MissingPermission{}
 	var logins []string
-	enforcing := slices.ContainsFunc(all, func(s admin.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
+	enforcing := slices.ContainsFunc(all, func(s report.AccessStatus) bool { return s.Mode == config.SecurityEnforce })
 	for _, s := range all {
 		r.Lost += s.Lost
 		logins = append(logins, s.Logins...)

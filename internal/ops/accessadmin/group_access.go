@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // GroupAccess is a permission that a user has used, and had only through the ACL of a group.
@@ -19,8 +19,8 @@ type GroupAccess struct {
 }
 
 // joinGroupAccess merges what several brokers have recorded, and sorts the result by user and group.
-func joinGroupAccess(all []admin.AccessStatus) (list []GroupAccess, lost int64) {
-	hosts := map[admin.GroupUse][]string{}
+func joinGroupAccess(all []report.AccessStatus) (list []GroupAccess, lost int64) {
+	hosts := map[report.GroupUse][]string{}
 	for _, s := range all {
 		lost += s.GroupUsesLost
 		for _, u := range s.GroupUses {

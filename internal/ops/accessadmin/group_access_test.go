@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 func TestPrincipals_TellGroupsFromUsers(t *testing.T) {
@@ -19,14 +19,14 @@ func TestPrincipals_TellGroupsFromUsers(t *testing.T) {
 }
 
 func TestReport_NamesGroups(t *testing.T) {
-	from := func(host string) admin.AccessStatus {
-		return admin.AccessStatus{GroupUsesLost: 1,
-			GroupUses: []admin.GroupUse{{Principal: "User:ann", Group: "Group:pay", Host: host, Operation: "READ", Resource: "TOPIC",
+	from := func(host string) report.AccessStatus {
+		return report.AccessStatus{GroupUsesLost: 1,
+			GroupUses: []report.GroupUse{{Principal: "User:ann", Group: "Group:pay", Host: host, Operation: "READ", Resource: "TOPIC",
 				Name: "t"}},
-			Refusals: []admin.AccessRefusal{{Principal: "User:bob", Operation: "READ", Resource: "TOPIC", Name: "t",
+			Refusals: []report.AccessRefusal{{Principal: "User:bob", Operation: "READ", Resource: "TOPIC", Name: "t",
 				DeniedFor: "Group:temps", Reason: "denied"}}}
 	}
-	all := []admin.AccessStatus{from("b"), from("a"), from("b")}
+	all := []report.AccessStatus{from("b"), from("a"), from("b")}
 	if list, lost := joinGroupAccess(all); fmt.Sprint(list, lost) != "[{User:ann Group:pay read topic t [a b]}] 3" {
 		t.Errorf("%v, %d lost", list, lost)
 	}

@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 func wantFigures(t *testing.T, s Stage, want string) {
@@ -49,12 +49,12 @@ func TestProducers_KindsAndDoubtfulSignsStandApart(t *testing.T) {
 
 func TestLog_ALossThatNamesTooFewPartitionsMayBeOfTheTopic(t *testing.T) {
 	const offsets = "acknowledged 0 offsets, deleted 0 offsets, kept 0 offsets, losses "
-	for want, x := range map[string]admin.Incident{
-		"1 entry":   {Loss: true, Partitions: 1, Ranges: []admin.IncidentRange{{Topic: "t"}}},
-		"0 entries": {Loss: true, Partitions: 1, Ranges: []admin.IncidentRange{{Topic: "u"}}},
-		"unknown":   {Loss: true, Partitions: 2, Ranges: []admin.IncidentRange{{Topic: "u"}}},
+	for want, x := range map[string]report.Incident{
+		"1 entry":   {Loss: true, Partitions: 1, Ranges: []report.IncidentRange{{Topic: "t"}}},
+		"0 entries": {Loss: true, Partitions: 1, Ranges: []report.IncidentRange{{Topic: "u"}}},
+		"unknown":   {Loss: true, Partitions: 2, Ranges: []report.IncidentRange{{Topic: "u"}}},
 	} {
-		wantFigures(t, logStage("t", nil, queryResult[[]admin.Incident]{value: []admin.Incident{x}}), offsets+want)
+		wantFigures(t, logStage("t", nil, queryResult[[]report.Incident]{value: []report.Incident{x}}), offsets+want)
 	}
 }
 

@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
-func (s Source) fetchLedger(ctx context.Context) ([]admin.Incident, error) {
+func (s Source) fetchLedger(ctx context.Context) ([]report.Incident, error) {
 	brokers, err := ops.ListBrokers(ctx, s.Conn.Client)
 	if err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func (s Source) fetchLedger(ctx context.Context) ([]admin.Incident, error) {
 
 func hasExtent(p lag.PartitionLag) bool { return p.Start != lag.Unknown && p.End != lag.Unknown }
 
-func logStage(topic string, log []lag.PartitionLag, ledger queryResult[[]admin.Incident]) Stage {
+func logStage(topic string, log []lag.PartitionLag, ledger queryResult[[]report.Incident]) Stage {
 	s := Stage{Kind: Log}
 	var starts, ends int64
 	for _, p := range log {
@@ -44,7 +44,7 @@ func logStage(topic string, log []lag.PartitionLag, ledger queryResult[[]admin.I
 
 // noteLosses adds a note for each entry of the loss ledger that may concern the topic, newest first, and returns
 // the number of entries that name the topic.
-func (s *Stage) noteLosses(topic string, ledger queryResult[[]admin.Incident]) (n sum) {
+func (s *Stage) noteLosses(topic string, ledger queryResult[[]report.Incident]) (n sum) {
 	if ledger.err != nil {
 		s.noteUnknown("the loss ledger: %v", ledger.err)
 		return unanswered

@@ -17,8 +17,8 @@ import (
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 // Source queries a cluster for the data of a topic's Account.
@@ -70,8 +70,8 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		return Account{}, fmt.Errorf("describe topic %q: %w", name, err)
 	}
 	var (
-		report  = queryResult[drop.Report]{err: errNoPermission}
-		ledger  = queryResult[[]admin.Incident]{err: errNoPermission}
+		drops   = queryResult[drop.Report]{err: errNoPermission}
+		ledger  = queryResult[[]report.Incident]{err: errNoPermission}
 		archive = queryResult[backup]{err: errNoPermission}
 		own     = queryResult[mirrorcall.Links]{err: errNoPermission}
 		standby queryResult[mirrorcall.Links]
@@ -79,7 +79,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 		all     fanout.Group
 	)
 	if t.seesCluster {
-		all.Go(func() { report.set(ops.Producers(short, s.Conn, drop.Filter{Topic: &name})) })
+		all.Go(func() { drops.set(ops.Producers(short, s.Conn, drop.Filter{Topic: &name})) })
 		all.Go(func() { ledger.set(s.fetchLedger(short)) })
 		all.Go(func() { archive.set(s.fetchBackup(short, t)) })
 		all.Go(func() { own.set(ops.Mirrors(short, s.Conn, "")) })
@@ -92,7 +92,7 @@ func (s Source) Of(ctx context.Context, name string) (Account, error) {
 	// Fetch the end offsets last. A backup or mirror that is still ahead of them must then hold records that the
 	// topic has lost.
 	log := s.lags().OffsetRanges(ctx, name, t.partitions)
-	stages := append(producerStages(name, report), logStage(name, log, ledger), backupStage(log, archive))
+	stages := append(producerStages(name, drops), logStage(name, log, ledger), backupStage(log, archive))
 	mirror, isMirror := mirrorStage(t, own.value)
 	if isMirror {
 		stages = append(stages, mirror)

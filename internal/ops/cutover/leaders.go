@@ -2,7 +2,6 @@ package cutover
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/url"
@@ -12,12 +11,12 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // leaderStatuses holds the status of each local partition as its leader reports it. A partition whose leader did
 // not reply has no entry.
-type leaderStatuses map[kafka.TopicPartition]admin.PartitionStatus
+type leaderStatuses map[kafka.TopicPartition]report.PartitionStatus
 
 func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: topic, Partition: index}
@@ -63,20 +62,17 @@ func (all leaderStatuses) whyNotWritable(topics []mirrorcall.Topic) string {
 // "". As a transaction coordinator, such a broker would refuse transactions on the topic.
 func (l Link) unawareBroker(ctx context.Context, endpoints []ops.Door, topics []string) string {
 	behind := map[int32]string{}
-	ops.AskDoors(ctx, endpoints, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
-		var told mirrorcall.Links
-		switch {
-		case why != "":
-			behind[d.Broker] = display.Clean(why)
-		case json.Unmarshal(body, &told) != nil:
-			behind[d.Broker] = "its answer cannot be read"
+	for _, r := range ops.ReadEach(ctx, endpoints, report.MirrorsRoute.With("?link="+url.QueryEscape(l.Name))) {
+		switch d, told := r.From, r.Value; {
+		case r.Err != nil:
+			behind[d.Broker] = display.Clean(r.Err.Error())
 		case len(told.Links) > 0 && slices.ContainsFunc(told.Links[0].Topics, func(t mirrorcall.Topic) bool {
 			_, promoted := slices.BinarySearch(topics, t.Name)
 			return promoted && t.IsCopying()
 		}):
 			behind[d.Broker] = "it has not heard of the promotion"
 		}
-	})
+	}
 	if ids := slices.Sorted(maps.Keys(behind)); len(ids) > 0 {
 		return fmt.Sprintf("broker %d: %s", ids[0], behind[ids[0]])
 	}

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // atRest returns an idle source with one partition that ends at offset 100 and a group committed at 40, and a
@@ -196,7 +196,7 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 
 func TestLeaders_AreOpenOnlyInTheirNewEpoch(t *testing.T) {
 	promoted := []mirrorcall.Topic{{Name: "t", Ends: []kafka.Offset{100}}}
-	for want, p := range map[string]admin.PartitionStatus{
+	for want, p := range map[string]report.PartitionStatus{
 		"":                    {HighWatermark: 100},
 		"has not heard":       {HighWatermark: 100, Mirror: true},
 		"NOT_ENOUGH_REPLICAS": {HighWatermark: 100, Refused: "NOT_ENOUGH_REPLICAS"},

@@ -40,9 +40,9 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m ka
 func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
-			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != "" && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable(),
+			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != nil && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable(),
 			IsFencedButRunning: b.Fenced && b.Listens && !b.Unlisted}
-		x.Machine = b.Machine
+		x.Facts = b.Facts
 		x.Temporary = b.Has(healthcheck.TemporaryDirectory)
 		x.AtConnectionLimit = b.Has(healthcheck.ConnectionLimit)
 		switch {

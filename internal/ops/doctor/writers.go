@@ -2,14 +2,13 @@ package doctor
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // addWriters adds the clients that have produced with acks=0 or acks=1 since the brokers started.
@@ -18,24 +17,20 @@ func addWriters(ctx context.Context, endpoints []ops.Door, c *risk.Cluster) {
 		return slices.ContainsFunc(c.Members, func(m risk.Member) bool { return int32(m.ID) == d.Broker && (m.Down || m.OnlyController) })
 	})
 	topics := byName(c.Topics)
-	route := admin.WeakAcksRoute + admin.TopicsQuery(slices.Collect(maps.Keys(topics)))
+	route := report.WeakAcksRoute.With(report.TopicsQuery(slices.Collect(maps.Keys(topics))))
 	var silent []string
-	ops.AskDoors(ctx, endpoints, route, func(d ops.Door, body []byte, why string) {
-		var said admin.WeakAckStatus
-		if why == "" && json.Unmarshal(body, &said) != nil {
-			why = "it answers something else"
+	for _, r := range ops.ReadEach(ctx, endpoints, route) {
+		if r.Err != nil {
+			silent = append(silent, fmt.Sprintf("broker %d has not said who writes with weak acks: %v", r.From.Broker, r.Err))
+			continue
 		}
-		if why != "" {
-			silent = append(silent, fmt.Sprintf("broker %d has not said who writes with weak acks: %s", d.Broker, why))
-			return
-		}
-		takeWriters(topics, said)
-	})
+		takeWriters(topics, r.Value)
+	}
 	slices.Sort(silent)
 	c.UnknownOfClients = append(c.UnknownOfClients, silent...)
 }
 
-func takeWriters(topics map[string]*risk.Topic, said admin.WeakAckStatus) {
+func takeWriters(topics map[string]*risk.Topic, said report.WeakAckStatus) {
 	for _, w := range said.Clients {
 		if t := topics[w.Topic]; t != nil {
 			t.Writers = append(t.Writers, risk.WeakAcksProducer{ClientID: w.ClientID, Acks: w.Acks})

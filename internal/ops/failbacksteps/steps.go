@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // step stores a new failback phase for the topics. It names the attempt in which each topic was seen, so that a
@@ -57,13 +57,13 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 
 // leaders returns the leader's status for each partition of the topics, once all leaders know the topics' failback
 // phase. Otherwise `waits` names a partition whose leader does not know it yet.
-func (w Failback) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []admin.PartitionStatus, waits string, _ error) {
+func (w Failback) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []report.PartitionStatus, waits string, _ error) {
 	endpoints, err := ops.ListAdminEndpoints(ctx, w.Link.Conn)
 	if err != nil {
 		return nil, "", err
 	}
 	all, _ := ops.ReplicaStatuses(ctx, endpoints, namesOf(topics)) // a broker that does not reply counts as leading no partition
-	found := map[kafka.TopicPartition]admin.PartitionStatus{}
+	found := map[kafka.TopicPartition]report.PartitionStatus{}
 	for _, replicas := range all {
 		for _, p := range replicas {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: p.Index}

@@ -108,11 +108,11 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 // scrubAge returns the largest scrub age among the brokers, or nil unless all brokers report one.
 func scrubAge(brokers []healthcheck.Broker) (oldest *float64) {
 	for _, b := range brokers {
-		if b.ScrubAgeSeconds == nil {
+		if b.Disk == nil || b.Disk.ScrubAgeSeconds == nil {
 			return nil
 		}
-		if oldest == nil || *b.ScrubAgeSeconds > *oldest {
-			oldest = b.ScrubAgeSeconds
+		if oldest == nil || *b.Disk.ScrubAgeSeconds > *oldest {
+			oldest = b.Disk.ScrubAgeSeconds
 		}
 	}
 	return oldest

@@ -3,34 +3,29 @@ package health
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // LossLedger returns the loss ledger entries from the broker with the newest metadata. `name` is what error
 // messages call the cluster.
-func LossLedger(ctx context.Context, endpoints []ops.Door, name string) ([]admin.Incident, error) {
-	var newest *admin.LossLedger
+func LossLedger(ctx context.Context, endpoints []ops.Door, name string) ([]report.Incident, error) {
+	var newest *report.LossLedger
 	var silent []string
-	ops.AskDoors(ctx, endpoints, admin.LossesRoute, func(d ops.Door, body []byte, why string) {
-		var ledger admin.LossLedger
-		if why != "" && d.Older {
-			why = "it runs an older version, which has none"
+	for _, r := range ops.ReadEach(ctx, endpoints, report.LossesRoute) {
+		switch {
+		case r.Err != nil && r.From.Older:
+			silent = append(silent, fmt.Sprintf("broker %d: it runs an older version, which has none", r.From.Broker))
+		case r.Err != nil:
+			silent = append(silent, fmt.Sprintf("broker %d: %v", r.From.Broker, r.Err))
+		case newest == nil || r.Value.Offset > newest.Offset:
+			newest = &r.Value
 		}
-		if why == "" && (json.Unmarshal(body, &ledger) != nil || ledger.Entries == nil) {
-			why = "it answers something else"
-		}
-		if why != "" {
-			silent = append(silent, fmt.Sprintf("broker %d: %s", d.Broker, why))
-		} else if newest == nil || ledger.Offset > newest.Offset {
-			newest = &ledger
-		}
-	})
+	}
 	slices.Sort(silent)
 	switch {
 	case newest == nil:

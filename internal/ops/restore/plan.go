@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Request is a user's request for a restore: the restore point, the topics and the options.
@@ -97,7 +97,7 @@ func (c Cluster) isStarting(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	members, _ := ops.Members(ctx, c.Conn)
-	return slices.ContainsFunc(members, func(m admin.Member) bool { return m.Address == "" })
+	return slices.ContainsFunc(members, func(m report.Member) bool { return m.Address == "" })
 }
 
 func neededBy(p archivecall.Plan) (bytes int64) {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Transaction is the latest transaction of a transactional id, or an older one that is still open in a partition.
@@ -141,7 +141,7 @@ const justEndedAge = 10 * time.Second
 
 // Merge combines the coordinators' descriptions and the brokers' reports into one list of transactions, oldest
 // first.
-func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionStatus, now time.Time) (list []*Transaction) {
+func Merge(described []kadm.DescribedTransaction, reports []report.TransactionStatus, now time.Time) (list []*Transaction) {
 	coordinated, strays := map[producer]*Transaction{}, map[producer]*Transaction{}
 	for i := range described {
 		t := ofCoordinator(&described[i], now)

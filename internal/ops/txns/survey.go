@@ -2,7 +2,6 @@ package txns
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +13,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // The states of a transaction. All but the last two have the same names as in Kafka.
@@ -213,22 +212,19 @@ func (f *Findings) describe(ctx context.Context, adm *kadm.Client, ids []string)
 
 // reports fetches the transaction report of each broker from its admin endpoint, and notes failures in f.Missing.
 // Only Holdfast brokers have such reports.
-func (f *Findings) reports(ctx context.Context, endpoints []ops.Door) []admin.TransactionStatus {
-	var list []admin.TransactionStatus
-	ops.AskDoors(ctx, endpoints, admin.TransactionsRoute, func(d ops.Door, body []byte, why string) {
-		var s admin.TransactionStatus
-		if why == "" && json.Unmarshal(body, &s) != nil {
-			why = "its report cannot be read"
+func (f *Findings) reports(ctx context.Context, endpoints []ops.Door) []report.TransactionStatus {
+	var list []report.TransactionStatus
+	for _, r := range ops.ReadEach(ctx, endpoints, report.TransactionsRoute) {
+		if r.Err != nil {
+			f.Denied = f.Denied || errors.Is(r.Err, ops.ErrDenied)
+			f.noteMissing("broker %d has not said what is open or in doubt in its partitions: %s", r.From.Broker,
+				display.Clean(r.Err.Error()))
+			continue
 		}
-		f.Denied = f.Denied || ops.IsNotAllowed(why)
-		if why != "" {
-			f.noteMissing("broker %d has not said what is open or in doubt in its partitions: %s", d.Broker, display.Clean(why))
-			return
-		}
-		f.hidden += s.Hidden
-		f.Pending = append(f.Pending, s.Pending...)
-		f.IsHoldfast, list = true, append(list, s)
-	})
+		f.hidden += r.Value.Hidden
+		f.Pending = append(f.Pending, r.Value.Pending...)
+		f.IsHoldfast, list = true, append(list, r.Value)
+	}
 	slices.Sort(f.Missing)
 	return list
 }

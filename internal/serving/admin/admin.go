@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/internal/security/auth"
+	"holdfast/internal/serving/report"
 )
 
 // Limits of the HTTP server: it serves a handful of operators, not the world.
@@ -51,9 +52,9 @@ type Options struct {
 	// concurrent use.
 	Look func() View
 	// Select returns some partitions of one topic, and who writes to it with weak acks.
-	Select func(Selection) View
+	Select func(report.Selection) View
 	// Traffic returns what has been written and read here.
-	Traffic func() Traffic
+	Traffic func() report.Traffic
 	// TrafficLog has its recent past. Nil: there is none.
 	TrafficLog *TrafficLog
 	// Summary returns the same without partitions and groups, for those who ask whether all is

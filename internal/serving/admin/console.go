@@ -26,19 +26,6 @@ type Console interface {
 	Close()
 }
 
-// ConsoleLinkRoute returns a ConsoleLink. The route is served only over the Kafka port, not on the admin listener:
-// a Kafka client can already do everything that the link allows, but a client that only reads metrics cannot.
-const ConsoleLinkRoute = "/v1/console-link"
-
-// ConsoleLink holds the parts of the URL at which a browser opens one broker's console.
-type ConsoleLink struct {
-	Broker kafka.BrokerID `json:"broker"`
-	Scheme string         `json:"scheme"`
-	Listen string         `json:"listen"` // The HOST:PORT to which the admin listener is bound.
-	Path   string         `json:"path"`   // The URL path, including Root and the query.
-	Root   string         `json:"root"`   // The value of admin.console.path.
-}
-
 // ConsoleLink returns the URL path and query of this broker's console, or an error if there is no console.
 func (s *Server) ConsoleLink() (string, error) {
 	if s.console == nil {

@@ -24,6 +24,8 @@
 //	GET /v1/transactions  those that are unfinished, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //
+// Package report declares the routes below /v1, with the types of their responses.
+//
 // /v1/partitions and /v1/weak-acks take ?topic=NAME, and with it &from=PARTITION and &count=N, or
 // ?topics=NAME,NAME. They then look at no other partition.
 //

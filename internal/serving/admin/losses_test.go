@@ -5,12 +5,15 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"holdfast/internal/serving/report"
 )
 
 func TestLossLedger_Metrics(t *testing.T) {
 	look := func() View {
-		return View{Losses: func() LossLedger {
-			return LossLedger{Entries: []Incident{{Cause: "earlier-losses", Open: true, Folded: 7}, {Cause: "records-lost", Open: true},
+		return View{Losses: func() report.LossLedger {
+			return report.LossLedger{Entries: []report.Incident{{Cause: "earlier-losses", Open: true, Folded: 7},
+				{Cause: "records-lost", Open: true},
 				{Cause: "records-lost"}}}
 		}}
 	}

@@ -1,6 +1,10 @@
 package admin
 
-import "fmt"
+import (
+	"fmt"
+
+	"holdfast/internal/serving/report"
+)
 
 func (e emitter) delays(v *View) {
 	s := &v.Storage
@@ -12,13 +16,13 @@ func (e emitter) delays(v *View) {
 	e.brokenLinks(v)
 	e.gauge("holdfast_broker_demoted", "1 while this broker is demoted.", number(v.Demoted))
 	e.gauge("holdfast_demoted_lag_seconds", "How far a demoted broker is behind in the partitions that this broker leads.",
-		float64(v.LeftOut.LagMs)/1000)
+		float64(v.Facts.DemotedLag.LagMs)/1000)
 	e.gauge("holdfast_demoted_catching_up_partitions", "Partitions led here in which a demoted broker's lag is not known yet.",
-		float64(v.LeftOut.CatchingUp))
+		float64(v.Facts.DemotedLag.CatchingUp))
 }
 
 func (e emitter) brokenLinks(v *View) {
-	broken := brokenToLive(v.Broker, v.BrokerLinks, v.Members)
+	broken := report.BrokenToLive(v.Broker, v.Facts.BrokerLinks, v.Members)
 	for _, l := range broken {
 		e.gauge("holdfast_broker_link_broken", "1 for each broken link of this broker, in the direction that fails.", 1,
 			"from", fmt.Sprint(l.From), "to", fmt.Sprint(l.To), "cause", l.State.String())

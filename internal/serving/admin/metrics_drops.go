@@ -6,10 +6,6 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// ProducersRoute returns the cluster-wide drop.Report on producers and their dropped records. It accepts a
-// drop.Filter as its URL query.
-const ProducersRoute = "/v1/producers"
-
 // DropStats holds this broker's metrics about records that producers have dropped.
 type DropStats struct {
 	HasEvidence  bool // True if ProducersRoute may have something to report from this broker.

@@ -8,19 +8,6 @@ import (
 	"time"
 )
 
-// The active controller answers these routes. Any other member forwards the request to it.
-const (
-	// MovesRoute returns the reassignment plan as a reassignment.Status. With the query drain=IDS, decommission=IDS or
-	// balance=1, it returns a preview of that operation.
-	MovesRoute = "/v1/moves"
-	// DeletedRoute returns the deleted topics as reassignment.Deletions. The query topics=0 omits the list of topics.
-	DeletedRoute = "/v1/deleted"
-)
-
-// LoadRoute returns the traffic and disk usage of all brokers as a loadmeter.Status. Any member answers it. With the
-// query figures=0, it returns only the settings.
-const LoadRoute = "/v1/load"
-
 // ErrBadQuery is wrapped in the error that Options.Planned returns for an invalid URL query.
 var ErrBadQuery = errors.New("the query cannot be read")
 

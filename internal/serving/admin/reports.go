@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"holdfast/internal/serving/report"
 )
 
 // Reports serves the admin routes under /v1 without an HTTP listener, so that a broker can also offer them over the
@@ -20,19 +22,6 @@ func NewReports(o Options) *Reports {
 	return &Reports{routes: reportRoutes(o), slots: make(chan struct{}, scrapesInFlight)}
 }
 
-// MirrorsRoute returns the status of all mirror links as mirrorcall.Links. The query ?link=NAME selects a single
-// link.
-const MirrorsRoute = "/v1/mirrors"
-
-// ArchiveRoute returns the cluster-wide status of the backup archive as an archivecall.Status.
-const ArchiveRoute = "/v1/archive"
-
-// TieredRoute returns only the field Tier of an archivecall.Status, with all tiered topics. It asks no other broker.
-const (
-	TieredQuery = "tiered"
-	TieredRoute = ArchiveRoute + "?" + TieredQuery
-)
-
 // reportRoutes returns the read-only routes under /v1. Both Reports and the admin listener serve them.
 func reportRoutes(o Options) *http.ServeMux {
 	if o.Brief == nil {
@@ -42,32 +31,32 @@ func reportRoutes(o Options) *http.ServeMux {
 		o.Transactions = o.Look
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, afterRecheck(o.Recheck, status(o.Summary))))
-	mux.HandleFunc("GET "+PartitionsRoute, orRefusing(o, selected(o, partitionStatuses)))
-	mux.HandleFunc("GET "+UnsettledRoute, unsettled(o.Brief))
-	mux.HandleFunc("GET "+RisksRoute, margin(o.Summary))
-	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
-	mux.HandleFunc("GET "+TrafficRoute, traffic(o))
-	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))
-	mux.HandleFunc("GET "+LossesRoute, lossLedger(o.Brief))
-	mux.HandleFunc("GET "+TransactionsRoute, transactionStatus(o.Transactions))
+	mux.HandleFunc("GET "+report.StatusRoute.Path, orIntroduction(o.Brief, afterRecheck(o.Recheck, status(o.Summary))))
+	mux.HandleFunc("GET "+report.PartitionsRoute.Path, orRefusing(o, selected(o, partitionStatuses)))
+	mux.HandleFunc("GET "+report.UnsettledRoute.Path, unsettled(o.Brief))
+	mux.HandleFunc("GET "+report.RisksRoute.Path, margin(o.Summary))
+	mux.HandleFunc("GET "+report.WeakAcksRoute.Path, selected(o, weakAckStatus))
+	mux.HandleFunc("GET "+report.TrafficRoute.Path, traffic(o))
+	mux.HandleFunc("GET "+report.AccessRoute.Path, accessStatus(o.Summary))
+	mux.HandleFunc("GET "+report.LossesRoute.Path, lossLedger(o.Brief))
+	mux.HandleFunc("GET "+report.TransactionsRoute.Path, transactionStatus(o.Transactions))
 	if o.Planned != nil {
 		planned := clusterReport(o.Planned)
-		mux.HandleFunc("GET "+MovesRoute, planned)
-		mux.HandleFunc("GET "+DeletedRoute, planned)
-		mux.HandleFunc("GET "+LoadRoute, planned)
+		mux.HandleFunc("GET "+report.MovesRoute.Path, planned)
+		mux.HandleFunc("GET "+report.DeletedRoute.Path, planned)
+		mux.HandleFunc("GET "+report.LoadRoute.Path, planned)
 	}
 	if o.Connections != nil {
-		mux.HandleFunc("GET "+ConnectionsRoute, connections(o))
+		mux.HandleFunc("GET "+report.ConnectionsRoute.Path, connections(o))
 	}
 	if o.Archive != nil {
-		mux.HandleFunc("GET "+ArchiveRoute, clusterReport(o.Archive))
+		mux.HandleFunc("GET "+report.ArchiveRoute.Path, clusterReport(o.Archive))
 	}
 	if o.Producers != nil {
-		mux.HandleFunc("GET "+ProducersRoute, clusterReport(o.Producers))
+		mux.HandleFunc("GET "+report.ProducersRoute.Path, clusterReport(o.Producers))
 	}
 	if o.Mirrors != nil {
-		mux.HandleFunc("GET "+MirrorsRoute, clusterReport(o.Mirrors))
+		mux.HandleFunc("GET "+report.MirrorsRoute.Path, clusterReport(o.Mirrors))
 	}
 	return mux
 }

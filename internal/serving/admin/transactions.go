@@ -6,21 +6,8 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/report"
 )
-
-// TransactionsRoute is the admin route that returns a TransactionStatus.
-const TransactionsRoute = "/v1/transactions"
-
-// TransactionStatus is the response of GET /v1/transactions. It lists the transactions that this broker
-// coordinates, and those that are open in the partitions that it leads. Each list has the in-doubt transactions
-// first, and then the oldest.
-type TransactionStatus struct {
-	Broker kafka.BrokerID `json:"broker"`
-	healthcheck.Transactions
-	// Hidden is the number of entries omitted because the lists were too long.
-	Hidden int `json:"hidden,omitempty"`
-}
 
 // TxnOutcomes counts the transactions that this broker's coordinators have ended since the broker started.
 type TxnOutcomes struct {
@@ -41,7 +28,7 @@ func transactionStatus(getView func() View) http.HandlerFunc {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return
 		}
-		s := TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
+		s := report.TransactionStatus{Broker: v.Broker, Transactions: *v.Transactions}
 		s.Unfinished = mostUrgent(s.Unfinished, &s.Hidden, func(t healthcheck.Transaction) (bool, int64) { return t.InDoubt, t.AgeMs })
 		s.Open = mostUrgent(s.Open, &s.Hidden, func(o healthcheck.OpenTransaction) (bool, int64) { return o.Doubt != "", o.AgeMs })
 		s.Pending = mostUrgent(s.Pending, &s.Hidden, func(p healthcheck.PendingOffset) (bool, int64) { return false, p.AgeMs })

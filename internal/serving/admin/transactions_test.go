@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/serving/report"
 )
 
 // However many transactions clients open, the report must stay bounded and include those in doubt, and no metric
@@ -26,8 +27,8 @@ func TestTransactions_AreBounded(t *testing.T) {
 			ServeHTTP(w, httptest.NewRequest(http.MethodGet, route, nil))
 		return w.Body.String()
 	}
-	var s TransactionStatus
-	if err := json.Unmarshal([]byte(get(TransactionsRoute)), &s); err != nil {
+	var s report.TransactionStatus
+	if err := json.Unmarshal([]byte(get(report.TransactionsRoute.Path)), &s); err != nil {
 		t.Fatal(err)
 	}
 	if len(s.Open) != transactionsShown || s.Hidden != 3 || s.Open[0].Doubt == "" {

@@ -3,30 +3,28 @@ package admin
 import (
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/report"
 )
 
 // View is a picture of one broker at one moment.
 type View struct {
-	Broker    kafka.BrokerID
-	ClusterID string
-	Version   string
-	Machine   string // machine.name
-	Started   time.Time
-	Checks    []Check
-	Fenced    bool // it may not lead, nor be in sync, until it is told otherwise
-	Topics    int
-	Brokers   int
-	Members   []Member
-	Demoted   bool
-	// BrokerLinks are those to other members that are not sound, and those to fenced members.
-	BrokerLinks []reach.Link
-	LeftOut     healthcheck.DemotedLag // in the partitions that are led here
-	Partitions  []Partition
+	Broker     kafka.BrokerID
+	ClusterID  string
+	Version    string
+	Facts      brokerfacts.Facts // The status report adds Disk, from Storage.
+	Started    time.Time
+	Checks     []Check
+	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
+	Topics     int
+	Brokers    int
+	Members    []report.Member
+	Demoted    bool
+	Partitions []Partition
 	// PartitionSeriesMax is admin.metrics.partitions.max.
 	PartitionSeriesMax int
 	// Leaderless are the cluster's partitions without a leader, hosted here or not:
@@ -34,8 +32,6 @@ type View struct {
 	Leaderless []Partition
 	Requests   []Requests
 	Network    Network
-	// AccessSettings are those of BrokerStatus.
-	AccessSettings map[string]string
 	// Certificates are those that listeners with TLS use.
 	Certificates []Certificate
 	Logins       Logins
@@ -51,8 +47,8 @@ type View struct {
 	Cleaner     Cleaner
 	Quorum      Quorum
 	Audit       Audit
-	WeakAcks    WeakAcks
-	WeakClients []WeakClient
+	WeakAcks    report.WeakAcks
+	WeakClients []report.WeakClient
 	Address     string // host:port that clients are told
 	Groups      []Group
 	// GroupsHidden is how many positions Groups leaves out.
@@ -72,30 +68,16 @@ type View struct {
 	Transactions *healthcheck.Transactions
 	Endings      TxnOutcomes
 	// Access tells what access rules would refuse; nil while the broker starts.
-	Access func() AccessStatus
+	Access func() report.AccessStatus
 	// Losses tells the loss ledger; nil while the broker starts.
-	Losses func() LossLedger
+	Losses func() report.LossLedger
 	// Moves is nil except on the active controller.
 	Moves *Reassignments
 	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
 	Large     bool
-	Unsettled func(healthcheck.Absent) Unsettled
+	Unsettled func(healthcheck.Absent) report.Unsettled
 	// Risks tells which failures the cluster survives; nil while the broker starts.
 	Risks func() risk.Tally
-}
-
-// Member is a broker or a controller that is registered.
-type Member struct {
-	ID      kafka.BrokerID `json:"id"`
-	Address string         `json:"address,omitempty"` // for other brokers; empty: a founder that has not come yet
-	Broker  bool           `json:"broker"`            // it holds partitions
-	MayVote bool           `json:"may_vote"`
-	Fenced  bool           `json:"fenced"`
-	Level   int            `json:"newest_feature_level"`
-	Rack    string         `json:"rack,omitempty"`
-	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving; empty from an older broker
-	Demoted bool           `json:"demoted,omitempty"`
-	Hangs   bool           `json:"disk_hangs,omitempty"` // it is fenced, and has said so a moment ago
 }
 
 // QuotaWait is for how long clients had to wait because of a kind of quota.
@@ -173,7 +155,7 @@ type Partition struct {
 	LogEnd        kafka.Offset
 	LastEpoch     kafka.LeaderEpoch // of the last batch; NoLeaderEpoch: there is none
 	Forced        *Forced           // the last forced recovery; nil: there was none
-	GivenUp       []GivenUp         // what operators have decided to go on without, by offset
+	GivenUp       []report.GivenUp  // what operators have decided to go on without, by offset
 	Bytes         int64
 	Tier          *archivecall.TieredPartition // nil unless the partition is tiered
 	WeakZero      int64                        // produce requests with acks=0
@@ -199,15 +181,6 @@ type Forced struct {
 	Cut         kafka.Offset      // what stood from here on was given up
 	At          kafka.Timestamp
 	Reason      string
-}
-
-// GivenUp are offsets [From, To) whose records were lost, and that an operator has decided
-// to go on without.
-type GivenUp struct {
-	From   kafka.Offset    `json:"from"`
-	To     kafka.Offset    `json:"to"`
-	At     kafka.Timestamp `json:"at_ms"` // -1: not known
-	Reason string          `json:"reason,omitempty"`
 }
 
 // Follower is what a leader knows of one follower.
@@ -296,19 +269,4 @@ type Quorum struct {
 	LogEnd        kafka.Offset
 	IsLeader      bool
 	Voters        []kafka.BrokerID
-}
-
-// WeakClient counts the batches of one client for one topic that asked for less
-// than acks=all.
-type WeakClient struct {
-	Topic    string `json:"topic"`
-	ClientID string `json:"client_id"`
-	Acks     int16  `json:"acks"`
-	Batches  int64  `json:"batches"`
-}
-
-// WeakAcks counts produce requests that asked for less than acks=all.
-type WeakAcks struct {
-	Zero int64 `json:"acks_0"`
-	One  int64 `json:"acks_1"`
 }

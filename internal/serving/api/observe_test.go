@@ -13,11 +13,11 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // access returns the admin endpoint's ACL status, without the denials of requests to the admin endpoint itself.
-func (l *live) access() (s admin.AccessStatus) {
+func (l *live) access() (s report.AccessStatus) {
 	l.t.Helper()
 	c, err := l.ground.Net.Dial("broker:9644", time.Second)
 	if err != nil {
@@ -33,7 +33,7 @@ func (l *live) access() (s admin.AccessStatus) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	s.Refusals = slices.DeleteFunc(s.Refusals, func(r admin.AccessRefusal) bool { return r.Listener == "admin" })
+	s.Refusals = slices.DeleteFunc(s.Refusals, func(r report.AccessRefusal) bool { return r.Listener == "admin" })
 	return s
 }
 

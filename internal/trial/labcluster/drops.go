@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 )
 
 const dropPollInterval = 20 * Step
@@ -30,7 +30,7 @@ func (t *Cluster) watchDrops(ctx context.Context) {
 // if any broker failed to contribute.
 func (c *client) fetchDropEvidence(broker kafka.BrokerID) (found *drop.Producer) {
 	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, admin.ProducersRoute))
+	q.UnknownTags.Set(wire.RouteTag, kbin.AppendCompactString(nil, report.ProducersRoute.Path))
 	q.UnknownTags.Set(wire.MemberTag, kbin.AppendInt32(nil, int32(broker)))
 	resp, err := request[*kmsg.DescribeClusterResponse](c, broker, q, slowLimit)
 	if err != nil {

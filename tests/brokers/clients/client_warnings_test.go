@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/report"
 	"holdfast/internal/serving/telemetry/pushtest"
 	"holdfast/tests/harness/brokertest"
 )
@@ -134,12 +134,12 @@ func TestMissingTopic_IsReportedIfTheACLsRefuseAUserWhoHasLoggedIn(t *testing.T)
 			}
 			<-time.After(5 * time.Second)
 		}
-		var report drop.Report
-		body, err := brokertest.ReportOf(t, setup, kafka.NoBroker, admin.ProducersRoute)
-		if err != nil || json.Unmarshal(body, &report) != nil {
+		var drops drop.Report
+		body, err := brokertest.ReportOf(t, setup, kafka.NoBroker, report.ProducersRoute.Path)
+		if err != nil || json.Unmarshal(body, &drops) != nil {
 			t.Fatalf("%v: %s", err, body)
 		}
-		warnings, _ := dropadvice.MissingTopics(report.MissingTopics)
+		warnings, _ := dropadvice.MissingTopics(drops.MissingTopics)
 		if len(warnings) != 1 {
 			t.Fatalf("want a warning about one topic: %+v", warnings)
 		}

@@ -18,9 +18,9 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/dropsvc"
+	"holdfast/internal/serving/report"
 	"holdfast/internal/serving/telemetry/pushtest"
 	"holdfast/tests/harness/brokertest"
 )
@@ -66,7 +66,7 @@ func wantDrops(t *testing.T, c *kgo.Client, after time.Duration, want string) {
 	t.Helper()
 	<-time.After(after)
 	var r drop.Report
-	body, err := brokertest.ReportOf(t, c, kafka.NoBroker, admin.ProducersRoute)
+	body, err := brokertest.ReportOf(t, c, kafka.NoBroker, report.ProducersRoute.Path)
 	if err != nil || json.Unmarshal(body, &r) != nil || formatDrops(r) != want {
 		t.Fatalf("the report has %q, not %q: %v\n%s", formatDrops(r), want, err, body)
 	}

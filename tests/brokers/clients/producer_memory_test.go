@@ -13,7 +13,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/polling"
@@ -96,9 +96,9 @@ func (c producerRig) wantRemembered(when string, producers int) {
 	}
 }
 
-func (c producerRig) warning() (found admin.CheckStatus) {
+func (c producerRig) warning() (found report.CheckStatus) {
 	_, body := c.Brokers[0].Get("/v1/status")
-	var s admin.BrokerStatus
+	var s report.BrokerStatus
 	if err := json.Unmarshal([]byte(body), &s); err != nil {
 		c.T.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
@@ -46,7 +46,7 @@ func TestLoad_IsShownByBrokerAndTopic(t *testing.T) {
 		}
 		writeFor(g, 40, "orders", 1)
 		var load loadmeter.Status
-		body, err := brokertest.ReportOf(g.T, g.Admin, kafka.NoBroker, admin.LoadRoute)
+		body, err := brokertest.ReportOf(g.T, g.Admin, kafka.NoBroker, report.LoadRoute.Path)
 		if err != nil || json.Unmarshal(body, &load) != nil {
 			g.T.Fatalf("%v: %s", err, body)
 		}

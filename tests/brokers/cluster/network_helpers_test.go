@@ -19,7 +19,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/logtest"
 )
@@ -255,7 +255,7 @@ func (m *mesh) createAt(topic string, layout [][]int32) {
 	<-time.After(time.Second)
 }
 
-func (m *mesh) status(b *brokertest.Broker) (s admin.BrokerStatus) {
+func (m *mesh) status(b *brokertest.Broker) (s report.BrokerStatus) {
 	m.T.Helper()
 	if _, body := b.Get("/v1/status"); json.Unmarshal([]byte(body), &s) != nil {
 		m.T.Fatalf("the status of broker %d: %s", b.ID, body)

@@ -18,7 +18,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
@@ -28,13 +28,13 @@ import (
 func wantWarning(g fixture.ScalingCluster, words string) {
 	g.T.Helper()
 	<-time.After(2 * time.Second)
-	var all []admin.CheckStatus
+	var all []report.CheckStatus
 	for _, b := range g.Brokers {
 		if b.Node != nil {
 			all = append(all, brokertest.StatusOf(g.T, g.Admin, b.ID).Checks...)
 		}
 	}
-	if !slices.ContainsFunc(all, func(c admin.CheckStatus) bool { return c.Name == "moves" && strings.Contains(c.Reason, words) }) {
+	if !slices.ContainsFunc(all, func(c report.CheckStatus) bool { return c.Name == "moves" && strings.Contains(c.Reason, words) }) {
 		g.T.Errorf("nobody says %q: %v", words, all)
 	}
 }
@@ -172,7 +172,7 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 func deletedNames(g fixture.ScalingCluster) (names []string) {
 	g.T.Helper()
 	var d reassignment.Deletions
-	body, err := brokertest.ReportOf(g.T, g.Admin, kafka.NoBroker, admin.DeletedRoute)
+	body, err := brokertest.ReportOf(g.T, g.Admin, kafka.NoBroker, report.DeletedRoute.Path)
 	if err = errors.Join(err, json.Unmarshal(body, &d)); err != nil {
 		g.T.Fatal(err)
 	}

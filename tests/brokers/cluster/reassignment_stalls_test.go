@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
@@ -94,7 +94,7 @@ func TestStalls_TwoCopiesAreAWarning(t *testing.T) {
 		g.CreateTopic(g.Admin, "two", 1, 2)
 		<-time.After(time.Second)
 		checks := brokertest.StatusOf(g.T, g.Admin, 1).Checks
-		warns := func(c admin.CheckStatus) bool {
+		warns := func(c report.CheckStatus) bool {
 			return c.OK && !c.Damage && strings.Contains(c.Reason, "must be in sync: two. ")
 		}
 		if !slices.ContainsFunc(checks, warns) {

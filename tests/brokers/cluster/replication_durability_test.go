@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -71,7 +71,7 @@ func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T
 					t.Errorf("a write has waited for %s", slowest)
 				}
 				for _, b := range f.Brokers {
-					var has admin.PartitionStatuses
+					var has report.PartitionStatuses
 					_, body := b.Get("/v1/partitions?topic=t")
 					if err := json.Unmarshal([]byte(body), &has); err != nil || has.Partitions[0].Durable != 10 {
 						t.Errorf("10 records are acknowledged, and broker %d has: %s", b.ID, body)

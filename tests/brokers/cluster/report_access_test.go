@@ -24,7 +24,7 @@ func TestReport_OfWhoeverIsAsked(t *testing.T) {
 			if s.Broker != 2 {
 				t.Errorf("broker %d answers", s.Broker)
 			}
-			return s.Access
+			return s.AccessSettings
 		}
 		plain := said(brokertest.Setting("super.users", "User:ANONYMOUS;User:root"))
 		same := said(brokertest.Setting("super.users", "User:root; User:ANONYMOUS"))

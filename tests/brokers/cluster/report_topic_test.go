@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -21,19 +21,19 @@ func TestReport_OnOneTopic(t *testing.T) {
 		f.Produce(c, "orders", 1, 0, 3)
 		f.Produce(c, "other", 0, 0, 1)
 		leader := f.Leader(c, "orders", 1)
-		two := admin.PartitionsRoute + admin.Selection{Topic: "orders", From: 1, Count: 2}.Query()
-		got := brokertest.ReportAs[admin.PartitionStatuses](t, c, leader.ID, two).Partitions
+		two := report.PartitionsRoute.Path + report.Selection{Topic: "orders", From: 1, Count: 2}.Query()
+		got := brokertest.ReportAs[report.PartitionStatuses](t, c, leader.ID, two).Partitions
 		if len(got) != 2 || got[0].Index != 1 || got[1].Index != 2 || got[0].HighWatermark != 3 || got[0].Refused != "" {
 			t.Fatalf("partitions 1 and 2 are %+v", got)
 		}
-		for _, s := range []admin.Selection{{Topic: "orders", From: 4}, {Topic: "none"}} {
-			if got := brokertest.ReportAs[admin.PartitionStatuses](t, c, leader.ID,
-				admin.PartitionsRoute+s.Query()).Partitions; len(got) > 0 {
+		for _, s := range []report.Selection{{Topic: "orders", From: 4}, {Topic: "none"}} {
+			if got := brokertest.ReportAs[report.PartitionStatuses](t, c, leader.ID,
+				report.PartitionsRoute.Path+s.Query()).Partitions; len(got) > 0 {
 				t.Errorf("%+v selects %+v", s, got)
 			}
 		}
-		weak := brokertest.ReportAs[admin.WeakAckStatus](t, c, leader.ID, admin.WeakAcksRoute+"?topic=orders")
-		want := admin.WeakClient{Topic: "orders", ClientID: "hasty", Acks: 1, Batches: 3}
+		weak := brokertest.ReportAs[report.WeakAckStatus](t, c, leader.ID, report.WeakAcksRoute.Path+"?topic=orders")
+		want := report.WeakClient{Topic: "orders", ClientID: "hasty", Acks: 1, Batches: 3}
 		if len(weak.Topics) != 1 || weak.Topics["orders"].One != 3 || len(weak.Clients) != 1 || weak.Clients[0] != want {
 			t.Errorf("weak acks are %+v", weak)
 		}
@@ -47,7 +47,7 @@ func TestReport_OnOneTopic(t *testing.T) {
 			}
 		}
 		<-time.After(time.Minute)
-		if got := brokertest.ReportAs[admin.PartitionStatuses](t, c, leader.ID, two).Partitions; len(got) == 0 || got[0].Refused == "" {
+		if got := brokertest.ReportAs[report.PartitionStatuses](t, c, leader.ID, two).Partitions; len(got) == 0 || got[0].Refused == "" {
 			t.Errorf("a leader that is alone does not say that it refuses writes: %+v", got)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/polling"
@@ -187,7 +187,7 @@ func TestHidden_OnlyWarnsWithoutCopies(t *testing.T) {
 		}
 		wantNoProblem(f, c)
 		for _, b := range f.Brokers[:2] {
-			list := brokertest.ReportAs[admin.PartitionStatuses](t, c, b.ID, "/v1/partitions").Partitions
+			list := brokertest.ReportAs[report.PartitionStatuses](t, c, b.ID, "/v1/partitions").Partitions
 			if topics := brokertest.StatusOf(t, c.Broker(int(b.ID)), b.ID).Topics; topics != 1 || len(list) != 1 {
 				t.Errorf("broker %d counts %d topics, and lists %+v", b.ID, topics, list)
 			}

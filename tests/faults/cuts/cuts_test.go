@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/faults/cuts"
 	"holdfast/tests/harness/rig"
@@ -135,7 +135,7 @@ func (s *stand) unsettled(fenced bool) string {
 	return ""
 }
 
-func (s *stand) status(n *cluster.Node) (out admin.BrokerStatus, err error) {
+func (s *stand) status(n *cluster.Node) (out report.BrokerStatus, err error) {
 	got, err := s.http.Get("http://" + n.Place.Admin + "/v1/status")
 	if err != nil {
 		return out, err

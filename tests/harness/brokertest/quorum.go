@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // Voters returns the voters of the metadata quorum, or nil if no broker knows them.
@@ -77,7 +77,7 @@ func (f *Cluster) SetVoters(c *kgo.Client, voters string) {
 // ActiveOfThreeVoters checks that the quorum has three voters, and returns the active controller.
 func ActiveOfThreeVoters(t *testing.T, f *Cluster) kafka.BrokerID {
 	t.Helper()
-	var s admin.BrokerStatus
+	var s report.BrokerStatus
 	_, body := f.Brokers[0].Get("/v1/status")
 	if err := json.Unmarshal([]byte(body), &s); err != nil || len(s.Quorum.Voters) != 3 || s.Quorum.Leader == kafka.NoBroker {
 		t.Fatalf("%v: %s", err, body)

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 )
 
 // HTTPGet requests a path from the address `at`. If there is no response, it returns 0 and the error text.
@@ -109,7 +109,7 @@ func (f *Cluster) SumMetrics(topic string, names map[string]float64) map[string]
 }
 
 // Status returns the broker's status from its admin listener.
-func (b *Broker) Status() (s admin.BrokerStatus) {
+func (b *Broker) Status() (s report.BrokerStatus) {
 	b.Cluster.T.Helper()
 	_, body := b.Get("/v1/status")
 	if err := json.Unmarshal([]byte(body), &s); err != nil {
@@ -119,12 +119,12 @@ func (b *Broker) Status() (s admin.BrokerStatus) {
 }
 
 // Check returns the broker's health check with the given name, or the zero value.
-func (b *Broker) Check(name string) admin.CheckStatus {
+func (b *Broker) Check(name string) report.CheckStatus {
 	checks := b.Status().Checks
-	if at := slices.IndexFunc(checks, func(c admin.CheckStatus) bool { return c.Name == name }); at >= 0 {
+	if at := slices.IndexFunc(checks, func(c report.CheckStatus) bool { return c.Name == name }); at >= 0 {
 		return checks[at]
 	}
-	return admin.CheckStatus{}
+	return report.CheckStatus{}
 }
 
 // FailedChecks returns the reasons of the running brokers' health checks that fail or report damage.
@@ -134,7 +134,7 @@ func (f *Cluster) FailedChecks() (list []string) {
 			continue
 		}
 		code, body := b.Get("/v1/status")
-		var s admin.BrokerStatus
+		var s report.BrokerStatus
 		if err := json.Unmarshal([]byte(body), &s); code != 200 || err != nil {
 			f.T.Fatalf("status of broker %d: %d %s, %v", b.ID, code, body, err)
 		}
@@ -148,15 +148,15 @@ func (f *Cluster) FailedChecks() (list []string) {
 }
 
 // PartitionStatus returns the status of a broker's replica of partition 0, or the zero value if it has none.
-func (f *Cluster) PartitionStatus(b *Broker, topic string) admin.PartitionStatus {
+func (f *Cluster) PartitionStatus(b *Broker, topic string) report.PartitionStatus {
 	f.T.Helper()
 	code, body := b.Get("/v1/partitions?topic=" + topic)
-	var s admin.PartitionStatuses
+	var s report.PartitionStatuses
 	if err := json.Unmarshal([]byte(body), &s); code != 200 || err != nil {
 		f.T.Fatalf("partitions of broker %d: %d %s, %v", b.ID, code, body, err)
 	}
 	if len(s.Partitions) == 0 {
-		return admin.PartitionStatus{}
+		return report.PartitionStatus{}
 	}
 	return s.Partitions[0]
 }
@@ -194,7 +194,7 @@ func ReportAs[T any](t *testing.T, c *kgo.Client, member kafka.BrokerID, route s
 }
 
 // StatusOf returns a member's status through the Kafka client port.
-func StatusOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID) (s admin.BrokerStatus) {
+func StatusOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID) (s report.BrokerStatus) {
 	t.Helper()
 	body, err := ReportOf(t, via, member, "/v1/status")
 	if err == nil {
@@ -207,12 +207,12 @@ func StatusOf(t *testing.T, via kmsg.Requestor, member kafka.BrokerID) (s admin.
 }
 
 // CheckOf returns the member's health check with the given name, or the zero value if that check reports nothing.
-func CheckOf(t *testing.T, c *kgo.Client, member kafka.BrokerID, name string) admin.CheckStatus {
+func CheckOf(t *testing.T, c *kgo.Client, member kafka.BrokerID, name string) report.CheckStatus {
 	t.Helper()
 	for _, check := range StatusOf(t, c.Broker(int(member)), member).Checks {
 		if check.Name == name && check.Reason != "" {
 			return check
 		}
 	}
-	return admin.CheckStatus{}
+	return report.CheckStatus{}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/serving/admin"
+	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/rig"
 )
 
@@ -106,7 +106,7 @@ func (h Holdfast) AwaitOutput(says string, args ...string) {
 
 // Status returns the status of a mirror link, as reported by the first broker.
 func (h Holdfast) Status(name string) (mirrorcall.Status, error) {
-	resp, err := (&http.Client{Timeout: waitTimeout}).Get("http://" + h.Places[0].Admin + admin.MirrorsRoute + "?link=" + name)
+	resp, err := (&http.Client{Timeout: waitTimeout}).Get("http://" + h.Places[0].Admin + report.MirrorsRoute.Path + "?link=" + name)
 	if err != nil {
 		return mirrorcall.Status{}, err
 	}

@@ -1,0 +1,31 @@
+package report
+
+import "holdfast/internal/protocol/kafka"
+
+// ConnectionKeys returns the properties by which connections can be grouped.
+func ConnectionKeys() []string { return []string{"client", "user", "address"} }
+
+// ConnectionReport describes the open connections of one broker, including those from other brokers.
+type ConnectionReport struct {
+	Broker kafka.BrokerID `json:"broker"`
+	Open   int            `json:"connections"`
+	// Limit is max.connections, or less if the limit of open files allows fewer connections.
+	Limit int `json:"max_connections"`
+	// Groups is sorted by the number of connections, the largest first. Omitted counts the groups beyond the first
+	// 1,000.
+	Groups  []ConnectionGroup `json:"groups"`
+	Omitted int               `json:"omitted_groups"`
+}
+
+// ConnectionGroup sums up the connections that have the same client id, user and address. A property by which the
+// connections were not grouped is empty.
+type ConnectionGroup struct {
+	ClientID    string          `json:"client_id"`
+	User        kafka.Principal `json:"user"`
+	Address     string          `json:"address"`
+	Connections int             `json:"connections"`
+	Idle        int             `json:"idle_connections"` // Idle counts the connections without a request in the last minute.
+	// BytesIn and BytesOut count what the broker has received and sent on these connections since they were opened.
+	BytesIn  int64 `json:"bytes_in"`
+	BytesOut int64 `json:"bytes_out"`
+}
