@@ -76,11 +76,13 @@ var ownMembers = map[string]ownMember{
 	"CreateTopicsRequestTopic.Undelete":        {UndeleteTag, 0},
 	"CreateTopicsRequestTopic.UndeleteForce":   {UndeleteForceTag, 0},
 
-	"DescribeGroupsRequest.Missed":       {MissedTag, 0},
-	"DescribeGroupsResponseGroup.Missed": {MissedTag, 0},
-	"ListGroupsRequest.Missed":           {MissedTag, 0},
-	"DeleteGroupsRequest.AcceptGroup":    {100, 0},
-	"DeleteGroupsRequest.Accepted":       {101, 0},
+	"DescribeGroupsRequest.Missed":        {MissedTag, 0},
+	"DescribeGroupsResponseGroup.Missed":  {MissedTag, 0},
+	"DescribeGroupsRequest.History":       {HistoryTag, 0},
+	"DescribeGroupsResponseGroup.History": {HistoryTag, 0},
+	"ListGroupsRequest.Missed":            {MissedTag, 0},
+	"DeleteGroupsRequest.AcceptGroup":     {100, 0},
+	"DeleteGroupsRequest.Accepted":        {101, 0},
 
 	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},

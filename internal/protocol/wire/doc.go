@@ -79,6 +79,7 @@
 //	gen_enums.go        named numbers (generated)
 //	gen_NN_*.go         one API each (generated)
 //	share_groups.go     the figures and troubles of share-partitions
+//	group_history.go    the tag for a group's recent rebalances
 //	missed.go           the causes of a group's gaps
 //
 // KIPs: 482 (flexible versions), 511 (ApiVersions header), 516 (topic ids).

@@ -12,6 +12,7 @@ type DescribeGroupsRequest struct {
 	Groups                      []string
 	IncludeAuthorizedOperations bool // since version 3
 	Missed                      bool // tag 100
+	History                     bool // tag 101
 }
 
 // NewDescribeGroupsRequest returns the defaults.
@@ -63,6 +64,9 @@ func (v *DescribeGroupsRequest) decode(r *bin.Reader, version int16, flex bool) 
 		case 100:
 			v.Missed = r.Bool()
 			r.CloseTag(rest)
+		case 101:
+			v.History = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -85,11 +89,21 @@ func (v *DescribeGroupsRequest) append(dst []byte, version int16, flex bool) []b
 	if hasMissed {
 		n++
 	}
+	hasHistory := v.History
+	if hasHistory {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasMissed {
 		dst = append(dst, 100)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.Missed)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasHistory {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.History)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -176,6 +190,7 @@ type DescribeGroupsResponseGroup struct {
 	Protocol             string
 	Members              []DescribeGroupsResponseGroupMember
 	Missed               []DescribeGroupsResponseGroupMissed // tag 100
+	History              []byte                              // tag 101
 	AuthorizedOperations int32                               // since version 3, default -2147483648
 	ErrorCode            int16
 }
@@ -228,6 +243,9 @@ func (v *DescribeGroupsResponseGroup) decode(r *bin.Reader, version int16, flex 
 				}
 			}
 			r.CloseTag(rest)
+		case 101:
+			v.History = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -258,6 +276,10 @@ func (v *DescribeGroupsResponseGroup) append(dst []byte, version int16, flex boo
 	if hasMissed {
 		n++
 	}
+	hasHistory := len(v.History) > 0
+	if hasHistory {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasMissed {
 		dst = append(dst, 100)
@@ -266,6 +288,12 @@ func (v *DescribeGroupsResponseGroup) append(dst []byte, version int16, flex boo
 		for i := range v.Missed {
 			dst = v.Missed[i].append(dst, version, flex)
 		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasHistory {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.History, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
