@@ -87,7 +87,7 @@ func TestMoves_ADrainAsItHappens(t *testing.T) {
 	}
 	drain(t, c, 3)
 	want(t, b.Await("/moves", "under way"), http.StatusOK, "Under way 1 Planned 0", "up draining 1 → 0", "orders/0 3",
-		" drain ", "min Brokers, now")
+		" drain ", "m Brokers, now")
 	want(t, b.Await("/moves?q=other", "No listed reassignment matches"), http.StatusOK, "!orders/0")
 	want(t, b.Await("/", "1 reassignment under way"), http.StatusOK, "to copy")
 	b.Await("/brokers", "draining")
