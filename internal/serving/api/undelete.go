@@ -62,7 +62,7 @@ func (a *API) undeleteTopic(r *Request, q *wire.CreateTopicsRequest) (*Reply, Pe
 	}
 	command := controller.UndeleteTopic{ID: in.Undelete, Name: in.Topic, Force: in.UndeleteForce, ValidateOnly: q.ValidateOnly}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		if err := a.mayUndelete(ctx, r.Conn, command.ID); err != nil {
+		if err := a.mayUndelete(ctx, r.Conn, command); err != nil {
 			return createRefused(q, codeOf(err), reasonOf(err))
 		}
 		command.At = a.o.Broker.Confirmer().Stamp()
@@ -78,19 +78,25 @@ func (a *API) undeleteTopic(r *Request, q *wire.CreateTopicsRequest) (*Reply, Pe
 
 // mayUndelete checks that the client has DELETE and READ permission on the deleted topic's old name. Otherwise a
 // client could read any deleted topic by restoring it under a name that the client may read.
-func (a *API) mayUndelete(ctx context.Context, c *Conn, id kafka.TopicID) error {
+func (a *API) mayUndelete(ctx context.Context, c *Conn, command controller.UndeleteTopic) error {
 	image, err := a.currentImage(ctx)
 	if err != nil {
 		return err
 	}
-	t, err := deletedTopic(image, id)
+	t, err := deletedTopic(image, command.ID)
 	if err != nil {
 		return err
 	}
-	if err := a.require(c, wire.KeyCreateTopics, "UndeleteDeleted", t.PlainName()); err != nil {
-		return err
+	for _, field := range []string{"UndeleteDeleted", "UndeleteRecords"} {
+		// A validation neither deletes nor reads, so the audit log must not say that it has used these permissions.
+		if command.ValidateOnly && a.has(c, permissionFor(wire.KeyCreateTopics, field), t.PlainName()) {
+			continue
+		}
+		if err := a.require(c, wire.KeyCreateTopics, field, t.PlainName()); err != nil {
+			return err
+		}
 	}
-	return a.require(c, wire.KeyCreateTopics, "UndeleteRecords", t.PlainName())
+	return nil
 }
 
 // purgeTopics handles a DeleteTopics request with wire.RemovalPurge, which permanently removes topics that are

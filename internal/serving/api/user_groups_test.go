@@ -171,3 +171,25 @@ func TestUserGroups_DecideWhatAPatternMatches(t *testing.T) {
 		}
 	})
 }
+
+func TestUserGroups_ValidatingAnUndeleteIsNotAuditedAsADeletion(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l, boss := startWithGroups(t)
+		defer l.stop()
+		defer boss.c.Close()
+		eve := l.dialAt(ruledAddress)
+		defer eve.c.Close()
+		q := undeleting(boss.createTopic("old", 1), "new")
+		boss.deleteTopic("old")
+		grant(boss, "Group:pay", "*", []aclGrant{onCluster(mayAlter), onTopic(mayDelete, "old"), onTopic(mayRead, "old")})
+		eve.showToken("eve", []string{"pay"})
+		for _, q.ValidateOnly = range []bool{true, false} {
+			code := ask[*kmsg.CreateTopicsResponse](eve, q).Topics[0].ErrorCode
+			time.Sleep(5 * time.Second)
+			log, err := vfs.ReadFile(l.ground.FS, "/audit.log", 1<<20)
+			if code != 0 || err != nil || strings.Contains(strings.ToLower(string(log)), `"operation":"delete"`) == q.ValidateOnly {
+				t.Errorf("validate only: %t, error code %d, %v:\n%s", q.ValidateOnly, code, err, log)
+			}
+		}
+	})
+}
