@@ -378,7 +378,7 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 			"its consumers first.",
 		Example: "  holdfast group delete billing --dry-run\n  holdfast group delete billing --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteGroups(ctx, adm, args, yes, dryRun) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.deleteGroups(ctx, args, yes, dryRun) })
 		})}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
@@ -387,41 +387,43 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) deleteGroups(ctx context.Context, adm *kadm.Client, names []string, yes, dryRun bool) error {
-	plan, offsets, err := a.groupPlan(ctx, adm, names)
+func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool) error {
+	p, err := plan.DeleteGroups(ctx, a.Conn, names...)
 	if err != nil {
 		return err
 	}
+	planned, offsets := a.showGroupDeletion(ctx, p)
 	if dryRun {
-		return a.groupResults(plan, nil)
+		return a.groupResults(planned, nil)
 	}
-	for _, r := range plan {
+	for _, r := range planned {
 		a.Talk("%s: %s", display.Clean(r.Group), r.Detail)
 	}
 	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d group(s) with %d committed offset(s) on %s cannot be undone.", len(names), offsets, a.Target)); err != nil {
 		return err
 	}
-	resp, err := adm.DeleteGroups(ctx, names...)
+	results, err := p.Apply(ctx)
 	if err != nil {
 		return err
 	}
 	var list []groupResult
-	var firstErr error
-	for _, name := range names {
-		if err := resp[name].Err; err != nil {
-			list = append(list, groupResult{Group: name, Result: "failed", Error: err.Error()})
-			firstErr = display.CmpOr(firstErr, err)
+	for _, r := range results {
+		if r.Err != nil {
+			list = append(list, groupResult{Group: r.Group, Result: "failed", Error: r.Err.Error()})
 			continue
 		}
-		list = append(list, groupResult{Group: name, Result: "deleted"})
+		list = append(list, groupResult{Group: r.Group, Result: "deleted"})
 	}
-	return a.groupResults(list, firstErr)
+	return a.groupResults(list, ops.WithoutMessage(plan.FirstError(results, nil)))
 }
 
-// groupPlan is what a deletion takes.
-func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (list []groupResult, offsets int, err error) {
-	deletions, err := plan.DeleteGroups(ctx, adm, names...)
-	for i, d := range deletions {
+// showGroupDeletion prints the plan's warnings. It returns a "would-delete" result for each group, and the number of
+// their committed offsets.
+func (a *app) showGroupDeletion(ctx context.Context, p plan.GroupsDeletion) (list []groupResult, offsets int) {
+	for _, d := range p.Groups {
+		if d.LikelyRefusal != nil {
+			a.Talk("warning: %v", d.LikelyRefusal)
+		}
 		offsets += d.Offsets
 		state := strings.ToLower(a.stateOf(ctx, d.DescribedGroup))
 		detail := fmt.Sprintf("%s, %d members, %d committed offsets", state, len(d.Members), d.Offsets)
@@ -429,9 +431,9 @@ func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (
 			detail = fmt.Sprintf("share group, %s, %d members, state in %d partition(s), unfinished: %s", state, len(d.Members),
 				d.Offsets, recordsText(d.Unfinished))
 		}
-		list = append(list, groupResult{Group: names[i], Result: "would-delete", Detail: detail})
+		list = append(list, groupResult{Group: d.Group, Result: "would-delete", Detail: detail})
 	}
-	return list, offsets, err
+	return list, offsets
 }
 
 func (a *app) groupOffsetDeleteCommand() *cobra.Command {

@@ -3,10 +3,13 @@ package records
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/produce"
 )
 
@@ -29,6 +32,9 @@ func (o inputOptions) namesPartitions() bool {
 // checkedTopicsMax limits the topics whose keys one run samples. With %t, each record may name another topic.
 const checkedTopicsMax = 100
 
+// checkTimeout limits how long checkPartitioner delays a write.
+const checkTimeout = 3 * time.Second
+
 // checkPartitioner warns before a topic's first record with a key if the stored keys were hashed differently.
 func (p *producing) checkPartitioner(ctx context.Context, r *kgo.Record) {
 	topic := cmp.Or(r.Topic, p.o.input.Topic)
@@ -39,10 +45,14 @@ func (p *producing) checkPartitioner(ctx context.Context, r *kgo.Record) {
 	if p.o.input.namesPartitions() {
 		return
 	}
-	warning := p.o.input.partitioner().Check(ctx, p.cl, topic)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	// The records go through the batching producer, which reports errors and refusals for each of them.
+	w, _ := plan.WriteRecord(ctx, &ops.Conn{Client: p.cl},
+		plan.WriteRequest{Topic: topic, Partition: -1, Partitioner: p.o.input.partitioner(), HasKey: true})
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if warning != "" && !p.stopping {
-		p.app.Talk("warning: %s\nChoose the partitioner with --partitioner, or a partition with -p.", warning)
+	if w.KeyWarning != "" && !p.stopping {
+		p.app.Talk("warning: %s\nChoose the partitioner with --partitioner, or a partition with -p.", w.KeyWarning)
 	}
 }

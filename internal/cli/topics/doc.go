@@ -10,14 +10,13 @@
 //	topic_traffic.go           topic describe: size, write rate, and producers with acks=0 or acks=1
 //	topic_replicas.go          topic describe: what each replica holds, and what writes wait for
 //	topic_unknown.go           topic describe: warnings about missing responses, and their timeout
-//	topic_mirror.go            topic list, describe and delete: which topics are mirrors
+//	topic_mirror.go            topic list and describe: which topics are mirrors
 //	topic_balance_note.go      topic move and elect: the note that continuous balancing may undo them
 //	topic_archive.go           topic recover, undelete and purge: what the backup archive has
 //	topic_account.go           topic account
-//	topic_added.go             the warning of groups that may skip records in added partitions
+//	topic_warnings.go          prints the warnings of plans
 //	topic_change.go            topic alter and trim
-//	topic_trim_force.go        topic trim: records that groups have not read, and --force
-//	topic_retention_groups.go  the groups of retention.groups, in warnings, describe and recover
+//	topic_retention_groups.go  the groups of retention.groups, in describe and recover
 //	topic_delete.go            topic delete, and whether it can be undone
 //	topic_deleted.go           topic list --deleted, and selecting deleted topics by name or id
 //	topic_undelete.go          topic undelete
@@ -37,6 +36,4 @@
 //	topic_recover.go           topic recover: partitions without a leader
 //	topic_given_up.go          topic describe: the records that a recovery recorded as lost
 //	topic_goon.go              topic recover: partitions that lack records
-//	topic_leader_racks.go      the warning about racks in leader.racks that no broker has
-//	topic_few_replicas.go      warnings about topics with too few replicas
 package topics

@@ -75,7 +75,7 @@ func (a *App) results(list []topicResult, firstErr error) error {
 		return err
 	}
 	var f *failure.Failure
-	if errors.As(connect.Explain(nil, a.Needs.Explain(firstErr)), &f) && f.Fix != "" {
+	if errors.As(connect.Explain(nil, a.Needs.Explain(ops.WithoutMessage(firstErr))), &f) && f.Fix != "" {
 		a.Talk("  %s", strings.ReplaceAll(f.Fix, "\n", "\n  "))
 	}
 	return command.Exit(command.ExitFailed)
@@ -111,13 +111,6 @@ func convertedText(typed []string, sent map[string]*string) (text string) {
 		}
 	}
 	return text
-}
-
-// warnCosts says what the settings cost the promise.
-func (a *App) warnCosts(settings map[string]*string) {
-	for _, c := range plan.Costs(settings) {
-		a.Talk("warning: %s=%s: %s", c.Key, c.Value, c.Why)
-	}
 }
 
 // warnOneCopy says what -r 1 costs where there are brokers for more.
@@ -173,7 +166,7 @@ func (a *App) topicCreateCommand() *cobra.Command {
 			"  holdfast topic create events --set remote.storage.enable=true --set local.retention.ms=1d --set retention.ms=365d\n" +
 			"  holdfast topic create orders --if-not-exists",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.createTopics(ctx, adm, args, o) })
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.createTopics(ctx, args, o) })
 		})}
 	f := cmd.Flags()
 	f.Int32VarP(&o.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's default (num.partitions)")
@@ -186,40 +179,37 @@ func (a *App) topicCreateCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) createTopics(ctx context.Context, adm *kadm.Client, names []string, o topicCreate) error {
+func (a *App) createTopics(ctx context.Context, names []string, o topicCreate) error {
 	settings, err := settingFlags(o.settings)
 	if err != nil {
 		return err
 	}
-	a.warnCosts(settings)
-	a.warnUnknownRacks(ctx, settings)
-	warner := replicationWarner{a: a}
-	create := adm.CreateTopics
-	done := "created"
-	if o.dryRun {
-		create, done = adm.ValidateCreateTopics, "would-create"
-	}
-	resp, err := create(ctx, o.partitions, o.factor, settings, names...)
+	c, err := plan.CreateTopics(ctx, a.Conn,
+		plan.CreationRequest{Topics: names, Partitions: o.partitions, Replicas: o.factor, Settings: settings})
 	if err != nil {
 		return err
 	}
-	missing := plan.MissingGroups(ctx, adm, plan.RetentionGroupsIn(settings))
+	a.warner().creation(c)
+	topics, done := c.Topics, "would-create"
+	if !o.dryRun {
+		if topics, err = c.Apply(ctx); err != nil {
+			return err
+		}
+		done = "created"
+	}
 	var list []topicResult
 	var firstErr error
-	for _, name := range names {
-		r := resp[name]
-		warner.created(ctx, r, o.factor, settings)
-		switch {
-		case errors.Is(r.Err, kerr.TopicAlreadyExists) && o.ifNotExists:
+	for _, t := range topics {
+		switch name := t.Topic; {
+		case errors.Is(t.Refusal, kerr.TopicAlreadyExists) && o.ifNotExists:
 			list = append(list, topicResult{Topic: name, Result: "exists"})
-		case r.Err != nil:
-			list = append(list, failed(name, r.Err, r.ErrMessage))
-			firstErr = display.CmpOr(firstErr, r.Err)
+		case t.Refusal != nil:
+			list = append(list, failed(name, t.Refusal, ""))
+			firstErr = display.CmpOr(firstErr, t.Refusal)
 		default:
-			a.warnMissingGroups(name, missing)
 			detail := ""
-			if r.NumPartitions > 0 {
-				detail = fmt.Sprintf("partitions %d, replication factor %d", r.NumPartitions, r.ReplicationFactor)
+			if t.Partitions > 0 {
+				detail = fmt.Sprintf("partitions %d, replication factor %d", t.Partitions, t.Replicas)
 			}
 			detail = strings.TrimPrefix(detail+convertedText(o.settings, settings), ", ")
 			list = append(list, topicResult{Topic: name, Result: done, Detail: detail})

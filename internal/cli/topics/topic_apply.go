@@ -18,6 +18,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
@@ -227,9 +228,10 @@ func strictly(document any, to any) error {
 // applyStep is one change of a topic.
 type applyStep struct {
 	text string
-	// do asks the broker to check the change, or to make it. message is what the broker
-	// says besides the error.
-	do func(ctx context.Context, check bool) (message string, err error)
+	// do plans the change if `check` is set, and otherwise applies that plan.
+	do func(ctx context.Context, check bool) error
+	// settings is set for a change of settings, and holds its plan after the check.
+	settings *plan.Alteration
 }
 
 // appliedTopic is what a topic lacks.
@@ -237,9 +239,6 @@ type appliedTopic struct {
 	name  string
 	isNew bool
 	steps []applyStep
-
-	before  plan.Settings
-	changes []kadm.AlterConfig // of settings
 }
 
 // applyTopics lets the broker check all changes, and then makes them.
@@ -252,7 +251,7 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		list, err = runSteps(ctx, plan, true)
 	}
 	if err == nil {
-		if err := a.allowLosses(ctx, changesOf(plan), o.yes || o.dryRun); err != nil {
+		if err := a.allowLosses(alterationsOf(plan), o.yes || o.dryRun); err != nil {
 			return err
 		}
 	}
@@ -265,12 +264,15 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 	return a.resultsHere(list, err)
 }
 
-func changesOf(topics []appliedTopic) map[string]plan.Change {
-	changes := map[string]plan.Change{}
+func alterationsOf(topics []appliedTopic) (list []plan.TopicAlteration) {
 	for _, t := range topics {
-		changes[t.name] = plan.Change{Topic: t.name, Before: t.before, Configs: t.changes}
+		for _, s := range t.steps {
+			if s.settings != nil {
+				list = append(list, s.settings.Topics...)
+			}
+		}
 	}
-	return changes
+	return list
 }
 
 func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topicResult, firstErr error) {
@@ -285,8 +287,8 @@ func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topi
 func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) {
 	var done []string
 	for _, s := range t.steps {
-		if message, err := s.do(ctx, check); err != nil {
-			r := failed(t.name, err, message)
+		if err := s.do(ctx, check); err != nil {
+			r := failed(t.name, err, "")
 			if !check && len(done) > 0 {
 				r.Error += " (done before: " + strings.Join(done, "; ") + ")"
 			}
@@ -345,15 +347,14 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		err := display.CmpOr(has.Err, resource.Err)
 		switch {
 		case t.isNew:
-			t.steps, err = []applyStep{a.createStep(adm, w)}, nil
+			t.steps, err = []applyStep{a.createStep(w)}, nil
 		case err != nil:
 		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
 			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
 		case !spread.canResize(has, int(w.Replicas)):
 			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers that run", w.Replicas, len(brokers))
 		default:
-			t.before = plan.SettingsFrom(resource.Configs)
-			t.steps, t.changes = a.alterSteps(adm, w, has, resource.Configs, spread)
+			t.steps = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}
 		if err != nil {
 			bad, firstErr = append(bad, failed(w.Topic, err, "")), display.CmpOr(firstErr, err)
@@ -363,12 +364,11 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 	return list, bad, firstErr
 }
 
-func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
+func (a *App) createStep(w wantedTopic) applyStep {
 	settings := map[string]*string{}
 	for key, value := range w.Configs {
 		settings[key] = &value
 	}
-	a.warnCosts(settings)
 	partitions, factor := int32(cmp.Or(w.Partitions, -1)), int16(cmp.Or(w.Replicas, -1))
 	var list []string
 	if partitions > 0 {
@@ -380,23 +380,21 @@ func (a *App) createStep(adm *kadm.Client, w wantedTopic) applyStep {
 	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
 		list = append(list, key+": "+display.Clean(w.Configs[key]))
 	}
-	return applyStep{text: strings.Join(list, "; "), do: func(ctx context.Context, check bool) (string, error) {
-		create := adm.CreateTopics
-		if check {
-			create = adm.ValidateCreateTopics
+	var c plan.Creation
+	return applyStep{text: strings.Join(list, "; "), do: func(ctx context.Context, check bool) (err error) {
+		if !check {
+			return plan.FirstError(c.Apply(ctx))
 		}
-		resp, err := create(ctx, partitions, factor, settings, w.Topic)
-		if check && err == nil { // every step is checked before any is made
-			(&replicationWarner{a: a}).created(ctx, resp[w.Topic], factor, settings)
-			a.warnMissingGroups(w.Topic, plan.MissingGroups(ctx, adm, plan.RetentionGroupsIn(settings)))
-		}
-		return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)
+		c, err = plan.CreateTopics(ctx, a.Conn,
+			plan.CreationRequest{Topics: []string{w.Topic}, Partitions: partitions, Replicas: factor, Settings: settings})
+		a.warner().creation(c)
+		return plan.FirstError(c.Topics, err)
 	}}
 }
 
 // alterSteps are in an order that the broker accepts: min.insync.replicas is never more
 // than there are replicas, and new partitions have as many as the others.
-func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, configs []kadm.Config, spread *spread) (steps []applyStep, changes []kadm.AlterConfig) {
+func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, configs []kadm.Config, spread *spread) (steps []applyStep) {
 	var q kadm.AlterPartitionAssignmentsReq
 	had := 0
 	if w.Replicas > 0 {
@@ -404,7 +402,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 	}
 	minISR, _ := strconv.Atoi(w.Configs[minISRKey])
 	needsCopies := had > 0 && had < minISR && minISR <= int(w.Replicas)
-	s, changes := a.settingsStep(adm, w, configs, needsCopies)
+	s, changes := a.settingsStep(w, configs, needsCopies)
 	if len(changes) > 0 {
 		steps = append(steps, s)
 	}
@@ -412,11 +410,13 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		if w.Replicas == 1 {
 			a.warnOneCopy(len(spread.live))
 		}
-		s := applyStep{text: fmt.Sprintf("replicas: %d -> %d", had, w.Replicas), do: func(ctx context.Context, check bool) (string, error) {
+		s := applyStep{text: fmt.Sprintf("replicas: %d -> %d", had, w.Replicas), do: func(ctx context.Context, check bool) error {
 			if check {
-				return plan.CheckFewerReplicas(ctx, adm, has, int(w.Replicas), minISR)
+				message, err := plan.CheckFewerReplicas(ctx, adm, has, int(w.Replicas), minISR)
+				return ops.BrokerErrorOf(err, message)
 			}
-			return reassign(ctx, adm, q)
+			message, err := reassign(ctx, adm, q)
+			return ops.BrokerErrorOf(err, message)
 		}}
 		if needsCopies {
 			steps = slices.Insert(steps, 0, s)
@@ -425,21 +425,28 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		}
 	}
 	if n := int(w.Partitions); n > len(has.Partitions) {
-		a.warnMovedKeys(w.Topic, plan.SettingsFrom(configs), changes)
-		steps = append(steps, applyStep{text: fmt.Sprintf("partitions: %d -> %d", len(has.Partitions), n), do: func(ctx context.Context, check bool) (string, error) {
-			grow := adm.UpdatePartitions
-			if check {
-				grow = adm.ValidateUpdatePartitions
-				a.warnUnprotected(ctx, map[string]plan.Settings{w.Topic: plan.SettingsFrom(configs)})
-			}
-			resp, err := grow(ctx, n, w.Topic)
-			if check && had == 0 { // otherwise the answer is about the replicas of before
-				warnOfGrown(a, resp[w.Topic])
-			}
-			return resp[w.Topic].ErrMessage, display.CmpOr(err, resp[w.Topic].Err)
-		}})
+		growth := plan.GrowthRequest{Topics: []string{w.Topic}, Total: n, Pending: changes}
+		steps = append(steps, a.growthStep(growth, len(has.Partitions), had > 0))
 	}
-	return steps, changes
+	return steps
+}
+
+func (a *App) growthStep(q plan.GrowthRequest, had int, changesReplicas bool) applyStep {
+	var g plan.Growth
+	return applyStep{text: fmt.Sprintf("partitions: %d -> %d", had, q.Total), do: func(ctx context.Context, check bool) (err error) {
+		if !check {
+			return plan.FirstError(g.Apply(ctx))
+		}
+		if g, err = plan.GrowTopics(ctx, a.Conn, q); err != nil {
+			return err
+		}
+		w, t := a.warner(), g.Topics[0]
+		w.growth(g)
+		if !changesReplicas { // Otherwise the warning is about the old replicas.
+			w.fromBrokers(t.Topic, t.Warning)
+		}
+		return t.Refusal
+	}}
 }
 
 // reassign is AlterPartitionAssignments with the first error of any partition.
@@ -459,7 +466,7 @@ func reassign(ctx context.Context, adm *kadm.Client, q kadm.AlterPartitionAssign
 // settingsStep sets what the topic has not set, or has set otherwise. A default of the
 // same value does not count: it may change. needsCopies: the broker takes
 // min.insync.replicas only when the topic has more replicas.
-func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Config, needsCopies bool) (applyStep, []kadm.AlterConfig) {
+func (a *App) settingsStep(w wantedTopic, configs []kadm.Config, needsCopies bool) (applyStep, []kadm.AlterConfig) {
 	before, own := plan.Settings{Values: map[string]string{}}, map[string]string{}
 	for _, c := range configs {
 		if c.Value == nil {
@@ -476,29 +483,23 @@ func (a *App) settingsStep(adm *kadm.Client, w wantedTopic, configs []kadm.Confi
 		}
 	}
 	var changes []kadm.AlterConfig
-	settings := map[string]*string{}
 	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
 		value := w.Configs[key]
 		if old, ok := own[key]; !ok || old != value {
 			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
-			settings[key] = &value
 		}
 	}
-	a.warnCosts(settings)
-	return applyStep{text: changeText(before, changes, 0, 0), do: func(ctx context.Context, check bool) (string, error) {
-		alter, now := adm.AlterTopicConfigs, changes
+	q := plan.AlterationRequest{Topics: []string{w.Topic}, Configs: changes, AddsReplicas: needsCopies}
+	var p plan.Alteration
+	return applyStep{text: changeText(before, changes, 0, 0), settings: &p, do: func(ctx context.Context, check bool) (err error) {
 		if check {
-			alter = adm.ValidateAlterTopicConfigs
-			now = slices.DeleteFunc(slices.Clone(changes), func(c kadm.AlterConfig) bool { return needsCopies && c.Name == minISRKey })
+			p, err = plan.AlterTopics(ctx, a.Conn, q)
+			return plan.FirstError(p.Topics, err)
 		}
-		resp, err := alter(ctx, now, w.Topic)
-		if err != nil {
-			return "", err
+		err = plan.FirstError(p.Apply(ctx))
+		if refusal, ok := errors.AsType[*ops.BrokerError](err); ok && needsCopies {
+			refusal.Message += "; apply the file again once the new replicas are in sync"
 		}
-		r, err := resp.On(w.Topic, nil)
-		if needsCopies && !check && r.Err != nil {
-			r.ErrMessage += "; apply the file again once the new replicas are in sync"
-		}
-		return r.ErrMessage, display.CmpOr(err, r.Err)
+		return err
 	}}, changes
 }

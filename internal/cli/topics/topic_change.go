@@ -22,6 +22,7 @@ import (
 type TopicAlter struct {
 	Set, Del, add, sub []string
 	partitions         int
+	morePartitions     int
 	replicas           int
 	dryRun             bool
 	yes                bool
@@ -46,7 +47,7 @@ func (a *App) topicAlterCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterTopics(ctx, adm, args, o, changes) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.alterTopics(ctx, args, o, changes) })
 		})}
 	f := cmd.Flags()
 	setFlag(a, cmd, &o.Set)
@@ -110,78 +111,63 @@ func alterAlso(changes []kadm.AlterConfig, c kadm.AlterConfig) []kadm.AlterConfi
 	return changes
 }
 
-func (a *App) alterTopics(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter, changes []kadm.AlterConfig) error {
-	settings, _ := settingFlags(o.Set) // checked before
-	a.warnCosts(settings)
-	a.warnUnknownRacks(ctx, settings)
-	done := "altered"
-	alter, grow := adm.AlterTopicConfigs, adm.UpdatePartitions
-	if o.dryRun {
-		alter, grow, done = adm.ValidateAlterTopicConfigs, adm.ValidateUpdatePartitions, "would-alter"
-	}
-	before, had, err := settingsBefore(ctx, adm, names, o)
-	if err != nil {
-		return err
-	}
-	same, growing := map[string]plan.Change{}, map[string]plan.Settings{}
-	for _, name := range names {
-		same[name] = plan.Change{Topic: name, Before: before[name], Configs: changes}
-		if o.partitions > len(had[name].Partitions) {
-			a.warnMovedKeys(name, before[name], changes)
-			growing[name] = before[name]
-		}
-	}
-	a.warnUnprotected(ctx, growing)
-	if err := a.allowLosses(ctx, same, o.yes || o.dryRun); err != nil {
-		return err
-	}
-	errs := map[string]topicResult{}
-	var firstErr error
+// alterTopics changes settings, and then adds partitions unless the settings of a topic were refused.
+func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, changes []kadm.AlterConfig) (err error) {
+	var settings plan.Alteration
 	if len(changes) > 0 {
-		resp, err := alter(ctx, changes, names...)
-		if err != nil {
+		if settings, err = plan.AlterTopics(ctx, a.Conn, plan.AlterationRequest{Topics: names, Configs: changes}); err != nil {
 			return err
 		}
-		for _, r := range resp {
-			if r.Err != nil {
-				errs[r.Name] = failed(r.Name, r.Err, r.ErrMessage)
-				firstErr = display.CmpOr(firstErr, r.Err)
-			}
-		}
 	}
-	if o.partitions != 0 && firstErr == nil {
-		resp, err := grow(ctx, o.partitions, names...)
-		if err != nil {
+	var growth plan.Growth
+	if o.partitions != 0 || o.morePartitions > 0 {
+		q := plan.GrowthRequest{Topics: names, Total: o.partitions, Add: o.morePartitions, Pending: changes}
+		if growth, err = plan.GrowTopics(ctx, a.Conn, q); err != nil {
 			return err
 		}
-		for _, r := range resp.Sorted() {
-			warnOfGrown(a, r)
-			if r.Err != nil {
-				errs[r.Topic] = failed(r.Topic, r.Err, r.ErrMessage)
-				firstErr = display.CmpOr(firstErr, r.Err)
-			}
+	}
+	a.warner().growth(growth)
+	if err := a.allowLosses(settings.Topics, o.yes || o.dryRun); err != nil {
+		return err
+	}
+	altered, grown, done := settings.Topics, growth.Topics, "would-alter"
+	if !o.dryRun {
+		if altered, err = settings.Apply(ctx); err != nil {
+			return err
+		}
+		done = "altered"
+	}
+	if plan.FirstError(altered, nil) != nil {
+		grown = nil
+	} else if !o.dryRun {
+		if grown, err = growth.Apply(ctx); err != nil {
+			return err
 		}
 	}
+	return a.printAltered(names, altered, grown, done)
+}
+
+// printAltered prints a result for each name. `altered` and `grown` are each empty, or in the order of the names.
+func (a *App) printAltered(names []string, altered []plan.TopicAlteration, grown []plan.TopicGrowth, done string) error {
 	var list []topicResult
-	for _, name := range names {
-		r, bad := errs[name]
-		if !bad {
-			r = topicResult{Topic: name, Result: done, Detail: changeText(before[name], changes, len(had[name].Partitions), o.partitions)}
+	var firstErr error
+	for i, name := range names {
+		var s plan.TopicAlteration
+		var g plan.TopicGrowth
+		if len(altered) > 0 {
+			s = altered[i]
+		}
+		if len(grown) > 0 {
+			g = grown[i]
+		}
+		a.warner().fromBrokers(name, g.Warning)
+		r := topicResult{Topic: name, Result: done, Detail: changeText(s.Before, s.Configs, g.Now, g.Total)}
+		if err := cmp.Or(s.Refusal, g.Refusal); err != nil {
+			r, firstErr = failed(name, err, ""), cmp.Or(firstErr, err)
 		}
 		list = append(list, r)
 	}
 	return a.resultsHere(list, firstErr)
-}
-
-// settingsBefore asks what the topics have before they are altered: their partitions only if those change.
-func settingsBefore(ctx context.Context, adm *kadm.Client, names []string, o TopicAlter) (
-	map[string]plan.Settings, kadm.TopicDetails, error) {
-	all, err := plan.SettingsOf(ctx, adm, names...)
-	if err != nil || o.partitions == 0 {
-		return all, nil, err
-	}
-	details, err := adm.ListTopicsWithInternal(ctx, names...)
-	return all, details, err
 }
 
 // changeText says what is altered: old -> new.
@@ -220,7 +206,6 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 
 func (a *App) topicAddPartitionsCommand() *cobra.Command {
 	var o TopicAlter
-	var more int
 	cmd := &cobra.Command{Use: "add-partitions NAME...", Short: "Add partitions to topics", Args: command.ArgRange(1, command.Unlimited),
 		ValidArgsFunction: a.CompleteTopics,
 		Long: "Afterwards, new records may go to another partition than older ones with the same key, and be read\n" +
@@ -229,52 +214,17 @@ func (a *App) topicAddPartitionsCommand() *cobra.Command {
 			"command warns of the groups for which auto.offset.reset decides instead.",
 		Example: "  holdfast topic add-partitions orders -n 3        three more\n  holdfast topic add-partitions orders -n 3 --dry-run",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			if more < 1 {
-				return failure.Usagef("-n %d: expected the number of partitions to add", more)
+			if o.morePartitions < 1 {
+				return failure.Usagef("-n %d: expected the number of partitions to add", o.morePartitions)
 			}
-			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.addPartitions(ctx, adm, args, more, o) })
+			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.alterTopics(ctx, args, o, nil) })
 		})}
-	cmd.Flags().IntVarP(&more, "num", "n", 0, "how many partitions to add")
+	cmd.Flags().IntVarP(&o.morePartitions, "num", "n", 0, "how many partitions to add")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
 	_ = cmd.MarkFlagRequired("num")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
-}
-
-func (a *App) addPartitions(ctx context.Context, adm *kadm.Client, names []string, more int, o TopicAlter) error {
-	details, err := adm.ListTopicsWithInternal(ctx, names...)
-	if err != nil {
-		return err
-	}
-	settings, _ := plan.SettingsOf(ctx, adm, names...) // only for a warning
-	growing := map[string]plan.Settings{}
-	for _, name := range names {
-		a.warnMovedKeys(name, settings[name], nil)
-		growing[name] = settings[name]
-	}
-	a.warnUnprotected(ctx, growing)
-	grow := adm.CreatePartitions
-	done := "altered"
-	if o.dryRun {
-		grow, done = adm.ValidateCreatePartitions, "would-alter"
-	}
-	resp, err := grow(ctx, more, names...)
-	if err != nil {
-		return err
-	}
-	var list []topicResult
-	var firstErr error
-	for _, name := range names {
-		if r := resp[name]; r.Err != nil {
-			list = append(list, failed(name, r.Err, r.ErrMessage))
-			firstErr = display.CmpOr(firstErr, r.Err)
-			continue
-		}
-		had := len(details[name].Partitions)
-		list = append(list, topicResult{Topic: name, Result: done, Detail: fmt.Sprintf("partitions: %d -> %d", had, had+more)})
-	}
-	return a.resultsHere(list, firstErr)
 }
 
 type topicTrim struct {
@@ -292,7 +242,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 		Long:    topicTrimLong,
 		Example: "  holdfast topic trim orders -o 1000 -p 0 --dry-run\n  holdfast topic trim orders -o @2026-01-31 --yes\n  holdfast topic trim orders -o end --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.trimTopic(ctx, adm, args[0], o) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.trimTopic(ctx, args[0], o) })
 		})}
 	f := cmd.Flags()
 	f.StringVarP(&o.to, "offset", "o", "", "the first offset to keep: N, end or @TIME")
@@ -309,7 +259,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 
 // trimRequest converts the flags to a request for the topic.
 func (a *App) trimRequest(topic string, o topicTrim) (plan.TrimRequest, error) {
-	q := plan.TrimRequest{Topic: topic, Partitions: o.partitions}
+	q := plan.TrimRequest{Topic: topic, Partitions: o.partitions, Force: o.force}
 	switch {
 	case o.to == "end":
 	case strings.HasPrefix(o.to, "@"):
@@ -329,12 +279,12 @@ func (a *App) trimRequest(topic string, o topicTrim) (plan.TrimRequest, error) {
 	return q, nil
 }
 
-func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o topicTrim) error {
+func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 	q, err := a.trimRequest(topic, o)
 	if err != nil {
 		return err
 	}
-	t, err := plan.TrimTopic(ctx, adm, q)
+	t, err := plan.TrimTopic(ctx, a.Conn, q)
 	if err != nil {
 		return err
 	}
@@ -350,32 +300,31 @@ func (a *App) trimTopic(ctx context.Context, adm *kadm.Client, topic string, o t
 		}
 		list = append(list, r)
 	}
-	if err := a.allowUnreadTrim(t, o); err != nil {
-		return err
+	if t.Refusal != nil && !o.dryRun {
+		return t.Refusal
 	}
-	offsets := t.Offsets()
-	if o.dryRun || len(offsets) == 0 {
+	a.warner().trim(t, o.force)
+	if o.dryRun || t.IsEmpty() {
 		return a.resultsHere(list, nil)
 	}
 	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about(t.AtMost), t.Records, topic, a.Target)
 	if err := a.Confirm(o.yes || t.Records == 0, question); err != nil {
 		return err
 	}
-	resp, err := a.deleteRecords(ctx, adm, topic, offsets, o.force)
+	results, err := t.Apply(ctx)
 	if err != nil {
 		return err
 	}
-	var firstErr error
-	for i, r := range list {
-		switch done := resp[topic][*r.Partition]; {
-		case done.Err != nil:
-			list[i], firstErr = failed(topic, done.Err, plan.WhyNotTrimmed(done.Err, t.Waiting.Groups)), display.CmpOr(firstErr, done.Err)
-			list[i].Partition = r.Partition
-		case r.Result == "would-trim":
-			list[i].Result, list[i].Detail = "trimmed", fmt.Sprintf("begins at %d", done.LowWatermark)
+	for i, r := range results {
+		switch {
+		case r.Err != nil:
+			list[i] = failed(topic, r.Err, "")
+			list[i].Partition = &r.Partition
+		case r.Records() > 0:
+			list[i].Result, list[i].Detail = "trimmed", fmt.Sprintf("begins at %d", r.LogStart)
 		}
 	}
-	return a.resultsHere(list, firstErr)
+	return a.resultsHere(list, plan.FirstError(results, nil))
 }
 
 const topicTrimLong = `Every record before -o is deleted (DeleteRecords). -o is an offset, end for all current records, or

@@ -3,7 +3,6 @@ package topics
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,14 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/config"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
@@ -30,10 +25,6 @@ const topicDeleteLong = "A deleted topic's name is free at once. The cluster kee
 	"day by default, and `holdfast topic undelete` brings it back. It is purged sooner if its disk space\n" +
 	"is needed. The command says beforehand if the deletion will be final.\n\n" +
 	healthcheck.PositionsAfterDeletion + "\n\n" + groupsAfterPurge
-
-// deletionInfoTimeout limits the informational requests of `topic delete`, such as whether the cluster keeps
-// deleted topics. The deletion does not depend on their responses.
-const deletionInfoTimeout = 3 * time.Second
 
 type topicDelete struct {
 	*App
@@ -47,7 +38,7 @@ func topicDeleteCommand(a *App) *cobra.Command {
 		Example: "  holdfast topic delete orders --dry-run     what would be lost\n  holdfast topic delete orders --yes\n" +
 			"  holdfast topic delete orders --now         keep nothing",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, adm, args) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return o.run(ctx, args) })
 		})}
 	cmd.Flags().BoolVar(&o.now, "now", false, "keep nothing: the topics cannot be undeleted, and their disk space is freed at once")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -57,22 +48,14 @@ func topicDeleteCommand(a *App) *cobra.Command {
 	return cmd
 }
 
-func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string) error {
-	deletions, err := plan.DeleteTopics(ctx, adm, names...)
-	if err != nil {
+func (o *topicDelete) run(ctx context.Context, names []string) error {
+	d, err := plan.DeleteTopics(ctx, o.Conn, plan.DeletionRequest{Topics: names, Now: o.now})
+	if err := cmp.Or(err, o.RetargetFix(d.Refusal)); err != nil {
 		return err
 	}
-	limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
-	keeping, unknown := ops.DeletionPolicy(limited, o.Conn)
-	cancel()
-	for i := range deletions {
-		deletions[i].FindDeadLetterGroups(ctx, o.Client)
-	}
-	planned, total := deletionPlan(deletions)
-	undoText, note := undoOutcome(keeping, unknown, o.now, deletions)
-	if err := o.guardMovedGroups(ctx, names, undoText != undoImpossible && undoText != undoUncertain); err != nil {
-		return err
-	}
+	o.warner().deletion(d)
+	planned, total := wouldDelete(d.Topics), d.Records()
+	undoText, note := undoOutcome(d.Undo)
 	if o.dryRun {
 		o.Talk("%s", cmp.Or(note, "The deletion "+undoText+"."))
 		return o.resultsHere(planned, nil)
@@ -83,35 +66,15 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if note != "" {
 		o.Talk("%s", note)
 	}
-	hadGroups := plan.MayHaveGroups(ctx, adm, names)
 	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, undoText)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
-	answers, err := o.send(ctx, names)
+	results, err := d.Apply(ctx)
 	if err != nil {
 		return err
 	}
-	var kept []reassignment.DeletedTopic
-	if unknown == nil {
-		limited, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
-		defer cancel()
-		// If this request fails, the output simply does not promise that a topic can be undeleted.
-		after, _ := ops.Deletions(limited, o.Conn)
-		kept = stillKept(after, deletions)
-	}
-	return o.printResults(names, answers, kept, hadGroups)
-}
-
-// stillKept returns the deleted topics that the cluster keeps, without those of `topics` that have a replica on a
-// nearly full disk and so may be purged at once.
-func stillKept(after reassignment.Deletions, topics []plan.TopicDeletion) []reassignment.DeletedTopic {
-	isCrowded := func(id int32) bool { return slices.Contains(after.Crowded, kafka.BrokerID(id)) }
-	return slices.DeleteFunc(slices.Clone(after.Topics), func(d reassignment.DeletedTopic) bool {
-		return slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool {
-			return t.Topic == d.Topic && slices.ContainsFunc(t.Brokers, isCrowded)
-		})
-	})
+	return o.printResults(results, d.MayHaveGroups)
 }
 
 // These end the confirmation prompt of a deletion that cannot be undone, or that may not be undoable.
@@ -119,32 +82,26 @@ const undoImpossible, undoUncertain = "cannot be undone", "may be final"
 
 // undoOutcome says whether a deletion can be undone. The first result ends the confirmation prompt, and `note` is
 // an optional line that gives the reason.
-func undoOutcome(keeping reassignment.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (undoText, note string) {
+func undoOutcome(u plan.Undo) (undoText, note string) {
 	switch {
-	case now, errors.Is(unknown, ops.ErrNoSuchReport):
-		return undoImpossible, ""
-	case unknown != nil:
-		return undoUncertain, "The cluster does not tell whether it keeps deleted topics: " + unknown.Error()
-	case keeping.KeptForMs == 0:
+	case u.IsOff:
 		return undoImpossible, "The deletion is final: " + whyNoneKept
+	case u.IsFinal():
+		return undoImpossible, ""
+	case u.Unknown != nil:
+		return undoUncertain, "The cluster does not tell whether it keeps deleted topics: " + u.Unknown.Error()
+	case len(u.Crowded) > 0:
+		return undoUncertain, fmt.Sprintf("The disk of broker %d is fuller than %s: "+
+			"a deleted topic with records on it may be purged at once.", u.Crowded[0], config.PurgeFillKey)
 	}
-	for _, id := range keeping.Crowded {
-		if slices.ContainsFunc(topics, func(t plan.TopicDeletion) bool { return slices.Contains(t.Brokers, int32(id)) }) {
-			return undoUncertain, fmt.Sprintf("The disk of broker %d is fuller than %s: "+
-				"a deleted topic with records on it may be purged at once.",
-				id, config.PurgeFillKey)
-		}
-	}
-	return "can be undone for " + units.Millis(keeping.KeptForMs) + ", unless the room is needed sooner", ""
+	return "can be undone for " + units.Duration(u.For) + ", unless the room is needed sooner", ""
 }
 
 const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the cluster is not finalised."
 
-// deletionPlan returns a "would-delete" result that describes each topic's contents, and the total number of
-// records.
-func deletionPlan(deletions []plan.TopicDeletion) (list []topicResult, total int64) {
+// wouldDelete returns a "would-delete" result that describes each topic's contents.
+func wouldDelete(deletions []plan.TopicDeletion) (list []topicResult) {
 	for _, d := range deletions {
-		total += d.Records
 		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
 		if d.Uncounted > 0 {
 			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
@@ -155,33 +112,9 @@ func deletionPlan(deletions []plan.TopicDeletion) (list []topicResult, total int
 		if len(d.LettersOf) > 0 {
 			detail += "; it is the dead letter topic of " + plan.GroupsText(d.LettersOf) + ", whose failed jobs will stay unfinished"
 		}
-		if d.DeadLetterErr != nil {
-			detail += fmt.Sprintf("; not all groups that write dead letters to it are known (%v)", d.DeadLetterErr)
-		}
 		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
 	}
-	return list, total
-}
-
-// send sends DeleteTopics and returns the responses by topic name.
-func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg.DeleteTopicsResponseTopic, error) {
-	q := kmsg.NewPtrDeleteTopicsRequest()
-	q.TopicNames = names
-	for _, name := range names {
-		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
-	}
-	if o.now {
-		ops.DeletePermanently(q)
-	}
-	answer, err := q.RequestWith(ctx, o.Client)
-	if err != nil {
-		return nil, err
-	}
-	byName := map[string]kmsg.DeleteTopicsResponseTopic{}
-	for _, t := range answer.Topics {
-		byName[display.Deref(t.Topic)] = t
-	}
-	return byName, nil
+	return list
 }
 
 const groupsAfterPurge = "Once the topic is purged (removed for good), the brokers may forget the offsets of its consumer groups,\n" +
@@ -189,39 +122,29 @@ const groupsAfterPurge = "Once the topic is purged (removed for good), the broke
 	"so does every consumer that uses assign(). To make a group read all of the new topic, stop its consumers,\n" +
 	"reset its offsets to the start, and start the consumers again. A reset does not affect running consumers."
 
-var errUnanswered = errors.New("the broker's answer leaves it out")
-
 // printResults prints the result for each topic, and the commands that undelete the topics which the cluster keeps.
-func (o *topicDelete) printResults(names []string, answers map[string]kmsg.DeleteTopicsResponseTopic,
-	kept []reassignment.DeletedTopic, hadGroups bool) error {
+func (o *topicDelete) printResults(results []plan.DeletionResult, hadGroups bool) error {
 	var list []topicResult
-	var firstErr error
 	var back []shell.Command
 	var earlier []string
-	for _, name := range names {
-		answer, answered := answers[name]
-		err := kerr.ErrorForCode(answer.ErrorCode)
-		if !answered {
-			err = errUnanswered
-		}
-		if err != nil {
-			list, firstErr = append(list, failed(name, err, display.Deref(answer.ErrorMessage))), display.CmpOr(firstErr, err)
-			continue
-		}
-		r, id := topicResult{Topic: name, Result: "deleted"}, kafka.UUID(answer.TopicID).String()
-		if at := slices.IndexFunc(kept, func(d reassignment.DeletedTopic) bool { return d.ID == id }); at >= 0 {
-			r.ID, r.KeptUntil, r.Detail = id, kept[at].KeptUntil, "kept until "+timeText(kept[at].KeptUntil)
-			line := commandHere(o.App, "topic undelete", name)
-			if slices.ContainsFunc(kept, func(d reassignment.DeletedTopic) bool { return d.Topic == name && d.ID != id }) {
-				line = line.With("--id", id)
+	for _, d := range results {
+		r := topicResult{Topic: d.Topic, Result: "deleted"}
+		switch {
+		case d.Err != nil:
+			r = failed(d.Topic, d.Err, "")
+		case d.KeptUntil != 0:
+			r.ID, r.KeptUntil, r.Detail = d.ID, d.KeptUntil, "kept until "+timeText(d.KeptUntil)
+			line := commandHere(o.App, "topic undelete", d.Topic)
+			if d.HasNamesakes {
+				line = line.With("--id", d.ID)
 			}
 			back = append(back, line)
-		} else if slices.ContainsFunc(kept, func(d reassignment.DeletedTopic) bool { return d.Topic == name }) {
-			earlier = append(earlier, name)
+		case d.HasNamesakes:
+			earlier = append(earlier, d.Topic)
 		}
 		list = append(list, r)
 	}
-	err := o.resultsHere(list, firstErr)
+	err := o.resultsHere(list, plan.FirstError(results, nil))
 	if hadGroups && slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
 		o.Talk("%s", healthcheck.PositionsAfterDeletion)
 	}

@@ -1,13 +1,8 @@
 package topics
 
 import (
-	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
@@ -17,7 +12,6 @@ import (
 
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
 func ExpiryText(topic string, e plan.Expiry) string {
-	const shown = 5
 	if e.Evicted > 0 {
 		return fmt.Sprintf("an unknown number of records of %s, beginning with its %d evicted record(s), because retention.bytes also "+
 			"counts the store (`holdfast topic describe` shows the stored sizes)", display.Clean(topic), e.Evicted)
@@ -30,16 +24,23 @@ func ExpiryText(topic string, e plan.Expiry) string {
 	if e.Most > e.Records {
 		details = append(details, fmt.Sprintf("up to %d if the oldest are the smallest", e.Most))
 	}
-	for _, g := range e.Unread[:min(shown, len(e.Unread))] {
-		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), display.Clean(g.Group)))
-	}
-	if more := len(e.Unread) - shown; more > 0 {
-		details = append(details, fmt.Sprintf("%d more group(s) have unread records there", more))
-	}
+	details = append(details, unreadTexts(e.Unread)...)
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, ", ") + ")"
 	}
 	return text
+}
+
+// unreadTexts describes the first few groups, and counts the others.
+func unreadTexts(groups []plan.Unread) (details []string) {
+	const shown = 5
+	for _, g := range groups[:min(shown, len(groups))] {
+		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), display.Clean(g.Group)))
+	}
+	if more := len(groups) - shown; more > 0 {
+		details = append(details, fmt.Sprintf("%d more group(s) have unread records there", more))
+	}
+	return details
 }
 
 func unreadCount(u plan.Unread) string {
@@ -75,26 +76,18 @@ func limitText(l plan.Limit, w plan.RetentionWait) string {
 
 // allowLosses says what the changes delete. Where that is something that exists now it is
 // counted, and a person is asked; a script is warned, and goes on.
-func (a *App) allowLosses(ctx context.Context, changes map[string]plan.Change, yes bool) error {
+func (a *App) allowLosses(topics []plan.TopicAlteration, yes bool) error {
 	var all []string
-	for _, topic := range slices.Sorted(maps.Keys(changes)) {
-		p := plan.Alter(ctx, a.Client, changes[topic], a.Streams.Clock.Now())
-		for _, l := range p.Limits {
-			a.Talk("warning: %s: %s", display.Clean(topic), limitText(l, p.Waiting))
-		}
-		a.warnMissingGroups(topic, p.Missing)
-		for _, key := range p.Idle {
-			a.Talk("warning: %s: %s has no effect while cleanup.policy is compact; use compact,delete",
-				display.Clean(topic), display.Clean(key))
-		}
+	w := a.warner()
+	for _, p := range topics {
+		w.alteration(p)
+		topic := p.Topic
 		if p.Compaction != nil {
-			a.Talk("warning: %s: cleanup.policy=compact: only the newest record of each key is kept. Records without a key stay, "+
-				"but new ones are refused", display.Clean(topic))
 			if loss := a.compactionText(topic, *p.Compaction); loss != "" {
 				all = append(all, loss)
 			}
 		}
-		if c := changes[topic]; c.Before.DeletesEvicted(c.Configs) {
+		if p.DeletesEvicted {
 			all = append(all, "any records of "+display.Clean(topic)+" that were evicted to the store")
 		}
 		if p.Expiry.Records > 0 || p.Expiry.Unknown != nil {
@@ -123,12 +116,4 @@ func about(atMost bool) string {
 		return "at most"
 	}
 	return "about"
-}
-
-// warnMovedKeys comes before a topic gets more partitions.
-func (a *App) warnMovedKeys(topic string, s plan.Settings, changes []kadm.AlterConfig) {
-	if s.IsCompactedAfter(changes) {
-		a.Talk("warning: %s is compacted, and more partitions move keys: a new value or a tombstone does not remove "+
-			"the old value in another partition", display.Clean(topic))
-	}
 }

@@ -5,10 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -74,46 +72,4 @@ func (t DescribedTopic) mirrorLine() string {
 	}
 	return fmt.Sprintf("Mirror:              of link %s; it takes no writes until `%s`\n", display.Clean(t.MirrorOf),
 		shell.Holdfast("mirror promote").With("--link", t.MirrorOf))
-}
-
-// guardMovedGroups warns about groups with committed offsets in mirrors that are about to be deleted, since the
-// source cluster may lack those offsets. It refuses a deletion that would lose them, unless --now is set. If the
-// mirrors cannot be listed, the deletion proceeds.
-func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKept bool) error {
-	ctx, cancel := context.WithTimeout(ctx, deletionInfoTimeout)
-	defer cancel()
-	all, _ := ops.Mirrors(ctx, o.Conn, "")
-	for _, l := range all.Links {
-		var mirrors []string
-		for _, t := range l.Topics {
-			if t.Phase == "mirror" && slices.Contains(names, t.Name) {
-				mirrors = append(mirrors, t.Name)
-			}
-		}
-		if len(mirrors) == 0 {
-			continue
-		}
-		a, err := ops.CallLink(ctx, o.Conn, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Link: l.Name, Topics: mirrors})
-		var groups []string
-		for _, p := range a.GroupOffsets {
-			groups = append(groups, p.Group)
-		}
-		who := fmt.Sprintf("these groups have offsets in %s: %s", display.SomeNames(mirrors),
-			display.Clean(display.SomeNames(slices.Compact(groups))))
-		if err != nil {
-			who = "groups may have offsets in " + display.SomeNames(mirrors)
-		}
-		show := commandHere(o.App, "mirror offsets", l.Name)
-		switch {
-		case err == nil && len(groups) == 0:
-		case isKept:
-			o.Say("%s. While the deleted mirror is kept, a new copy gets them, and `%s` shows those that the source needs", who, show)
-		case o.now:
-			o.Say("warning: %s. They go with the mirror; before that, `%s` shows those that the source needs", who, show)
-		default:
-			return failure.WithFix(fmt.Errorf("the deletion of a mirror would be final, and %s", who),
-				"Nothing was deleted. Save those that the source or a new copy needs with `%s`, and then add --now.", show)
-		}
-	}
-	return nil
 }

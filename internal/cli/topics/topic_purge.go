@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
@@ -86,7 +87,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		answer, answered := answers[t.ID]
 		err := kerr.ErrorForCode(answer.ErrorCode)
 		if !answered {
-			err = errUnanswered
+			err = plan.ErrUnanswered
 		}
 		list[i] = topicResult{Topic: t.Topic, Result: "purged"}
 		if err != nil {

@@ -12,15 +12,6 @@ import (
 	"holdfast/internal/platform/units"
 )
 
-// warnMissingGroups warns about groups that are being added to a topic's retention.groups but do not exist. A
-// typing error there would hold back retention for months.
-func (a *App) warnMissingGroups(topic string, missing []string) {
-	for _, group := range missing[:min(len(missing), config.GroupsMax)] {
-		a.Talk("warning: %s: there is no group %q yet. Retention deletes nothing until it commits, so check the name",
-			display.Clean(topic), group)
-	}
-}
-
 // waitingLine returns the line of `topic describe` that names the groups in retention.groups, or "" if there are
 // none.
 func (t DescribedTopic) waitingLine() string {

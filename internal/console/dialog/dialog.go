@@ -65,7 +65,8 @@ type Dialog struct {
 type Proposal struct {
 	Plan      any // Plan is the data of the plan template.
 	LossKinds []plan.Kind
-	Unknown   error // Unknown says why the plan is incomplete.
+	Unknown   error    // Unknown says why the plan is incomplete.
+	Unchecked []string // Unchecked names the checks that could not be made, but do not prevent the change.
 	// IsBlocked is true if the change cannot be made or would do nothing. The plan template says why.
 	IsBlocked   bool
 	Command     shell.Command // Command is the CLI command that makes the same change, if there is one.
@@ -91,6 +92,7 @@ type view struct {
 	Form, Plan   any
 	Problem      *console.Problem // Problem is the error in the form input, in planning the change, or in the password.
 	Unknown      *console.Problem // Unknown explains why the plan is incomplete.
+	Unchecked    []string
 	Refusal      refusal
 	Action       string // Action is the URL that the confirmation is posted to.
 	Edit, Back   string
@@ -188,7 +190,8 @@ func (d Dialog) serve(r *console.Request) error {
 
 func (d Dialog) planView(r *console.Request, p Proposal) view {
 	v := view{Form: d.Form, Plan: p.Plan, Back: d.Back, Action: r.URL.RequestURI(), Command: p.Command.String(), Button: p.Button,
-		Loses: p.Destructive, IsBlocked: p.IsBlocked, Retype: p.Retype, AsksPassword: p.CheckPassword != nil, Posted: map[string]string{}}
+		Loses: p.Destructive, IsBlocked: p.IsBlocked, Retype: p.Retype, AsksPassword: p.CheckPassword != nil, Posted: map[string]string{},
+		Unchecked: p.Unchecked}
 	if !shell.CanPass(d.Group) { // Hide the command if a shell would truncate the group name and so address a different group.
 		v.Command = ""
 	}

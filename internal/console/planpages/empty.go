@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
@@ -27,24 +26,17 @@ func emptyTopic(r *console.Request) (dialog.Dialog, error) {
 	if err := cmp.Or(err, r.NeedOnTopic(t, kadm.OpDelete)); err != nil {
 		return dialog.Dialog{}, err
 	}
-	if t.IsInternal {
-		return dialog.Dialog{}, failure.Usagef("%s cannot be emptied: the brokers keep their own state there", t.Topic)
-	}
 	return dialog.Dialog{Title: "Empty topic " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic), Name: "empty",
 		Propose: func() (dialog.Proposal, error) { return proposeEmptying(r, t) }}, nil
 }
 
 func proposeEmptying(r *console.Request, t kadm.TopicDetail) (dialog.Proposal, error) {
-	trim, err := plan.TrimTopic(r.Context(), r.Admin, plan.TrimRequest{Topic: t.Topic})
+	trim, err := plan.TrimTopic(r.Context(), r.Conn, plan.TrimRequest{Topic: t.Topic})
 	if errors.Is(err, plan.ErrNoTrim) {
 		err = failure.Usagef("%w", err)
 	}
-	if err != nil {
+	if err := cmp.Or(err, trim.LikelyRefusal); err != nil {
 		return dialog.Proposal{}, err
-	}
-	if trim.Records > 0 {
-		trim.FindUnread(r.Context(), r.Admin)
-		trim.Unknown = cmp.Or(trim.Unknown, missingGroups(r))
 	}
 	line := shell.Holdfast("topic trim", t.Topic).With("-o", "end")
 	shown := emptyingPlan{Trim: trim, Readers: firstUnread(trim.Unread), Forced: line.With("--force").String()}
@@ -57,29 +49,23 @@ func proposeEmptying(r *console.Request, t kadm.TopicDetail) (dialog.Proposal, e
 	if shown.Open > 0 {
 		notice = "The records of topic " + t.Topic + " were deleted up to its open transactions."
 	}
-	return dialog.Proposal{Plan: shown, LossKinds: append(trim.Kinds(), dialog.Basis(t.ID)), Unknown: trim.Unknown,
-		IsBlocked: trim.IsRefused() || len(trim.Offsets()) == 0, Command: line, Button: "Empty the topic", Destructive: true,
+	return dialog.Proposal{Plan: shown, LossKinds: trim.Kinds(), Unknown: trim.Unknown, Unchecked: trim.Unchecked,
+		IsBlocked: trim.Refusal != nil || trim.IsEmpty(), Command: line, Button: "Empty the topic", Destructive: true,
 		Retype: t.Topic, Next: console.TopicURL(t.Topic), Notice: notice, Apply: func() error { return applyTrim(r, trim) }}, nil
 }
 
 // applyTrim deletes the records. Its error says in how many partitions the deletion was not confirmed, and why.
 func applyTrim(r *console.Request, trim plan.Trim) error {
-	offsets := trim.Offsets()
-	responses, err := r.Admin.DeleteRecords(r.Context(), offsets)
+	results, err := trim.Apply(r.Context())
 	if err != nil {
 		return err
 	}
 	var first error
 	failed := 0
-	for _, o := range offsets.Sorted() {
-		done, isAnswered := responses.Lookup(o.Topic, o.Partition)
-		if !isAnswered {
-			done.Err = kerr.RequestTimedOut
-		}
+	for _, done := range results {
 		if done.Err != nil {
 			failed++
-			why := brokerErrorOf(done.Err, plan.WhyNotTrimmed(done.Err, trim.Waiting.Groups))
-			first = cmp.Or(first, position.InPartition(o.Topic, o.Partition, why))
+			first = cmp.Or(first, position.InPartition(trim.Topic, done.Partition, done.Err))
 		}
 	}
 	return failure.WithFix(first, "%d of %d partition(s) may still have their records. The other partitions were emptied.",

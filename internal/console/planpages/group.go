@@ -211,17 +211,14 @@ func deleteGroup(r *console.Request) (dialog.Dialog, error) {
 }
 
 func proposeGroupDeletion(r *console.Request, s plan.GroupOffsetState) (dialog.Proposal, error) {
-	list, err := plan.DeleteGroups(r.Context(), r.Admin, s.Group)
+	d, err := plan.DeleteGroups(r.Context(), r.Conn, s.Group)
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
-	shown := groupDeletionPlan{GroupDeletion: list[0], Export: exportCommand(s.Group)}
+	shown := groupDeletionPlan{GroupDeletion: d.Groups[0], Export: exportCommand(s.Group)}
 	shown.Topics, shown.Pager = console.Paginate(r, slices.Sorted(maps.Keys(shown.ByTopic)))
 	return dialog.Proposal{Plan: shown, LossKinds: shown.Kinds(), Command: shell.Holdfast("group delete", s.Group),
 		Button: "Delete the group", Destructive: true, Next: groupsURL,
 		Notice: fmt.Sprintf("Group %s was deleted.", display.Clean(s.Group)),
-		Apply: func() error {
-			resp, err := r.Admin.DeleteGroup(r.Context(), s.Group)
-			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
-		}}, nil
+		Apply:  func() error { return plan.FirstError(d.Apply(r.Context())) }}, shown.LikelyRefusal
 }

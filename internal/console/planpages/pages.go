@@ -5,7 +5,6 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
-	"holdfast/internal/ops"
 )
 
 //go:embed *.html
@@ -24,12 +23,4 @@ func Pages() console.PageSet {
 		"/change/delete-group":   deleteGroup,
 		"/change/resend-letters": resendDeadLetters,
 	})
-}
-
-// brokerErrorOf combines an error code and the broker's message into one error. It returns nil if `code` is nil.
-func brokerErrorOf(code error, message string) error {
-	if code == nil {
-		return nil
-	}
-	return &ops.BrokerError{Err: code, Message: message}
 }

@@ -138,6 +138,7 @@ func creation(d fixture) {
 		d.want(d.b.Get(form+"?plan&"+query), http.StatusUnprocessableEntity, says, "Show the plan")
 	}
 	d.get(form+"?plan&topic=new&settings=retention.bytes%3D1GiB", "--set retention.bytes=1073741824")
+	d.get(form+"?plan&topic=new&settings=leader.racks%3Dtypo%0Asegment.jitter.ms%3D5", "has the rack typo", "jitter.ms has no effect")
 	const asked = form + "?plan&topic=new&partitions=2&settings=durability%3Dpage-cache"
 	shown := d.get(asked, "durability=page-cache is not safe", "single replica", "Partitions 2", "retention.ms 604800000 7d",
 		"holdfast topic create new -p 2 --set durability=page-cache")

@@ -2,7 +2,6 @@ package planpages
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,17 +13,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/protocol/kafka"
 )
 
 const topicsURL = "/topics"
@@ -32,8 +28,8 @@ const topicsURL = "/topics"
 type creationForm struct{ Name, Partitions, Replicas, Settings string }
 
 type creationPlan struct {
-	plan.Creation
-	Topic string
+	plan.TopicCreation
+	plan.SettingWarnings
 	// Settings lists the requested settings, plus the effective cleanup policy, retention and min.insync.replicas.
 	Settings []setting
 }
@@ -79,34 +75,31 @@ func proposeCreation(r *console.Request, f creationForm) (dialog.Proposal, error
 	if err := cmp.Or(badPartitions, badReplicas, badSettings); err != nil {
 		return dialog.Proposal{}, err
 	}
-	t := plan.NewTopic{Name: f.Name, Partitions: int32(partitions), Replicas: int16(replicas), Settings: settings}
-	c, err := plan.Create(r.Context(), r.Admin, t)
-	if err := cmp.Or(err, brokerErrorOf(c.Answer.Err, c.Answer.ErrMessage)); err != nil {
+	q := plan.CreationRequest{Topics: []string{f.Name}, Partitions: int32(partitions), Replicas: int16(replicas), Settings: settings}
+	c, err := plan.CreateTopics(r.Context(), r.Conn, q)
+	if err := plan.FirstError(c.Topics, err); err != nil {
 		return dialog.Proposal{}, err
 	}
 	values := map[string]string{}
 	for _, key := range []string{plan.PolicyKey, plan.AgeKey, plan.SizeKey, config.MinISRKey} {
-		if value := c.Answer.Configs[key].Value; value != nil {
+		if value := c.Topics[0].Configs[key].Value; value != nil {
 			values[key] = *value
 		}
 	}
 	for key, value := range settings {
 		values[key] = *value
 	}
-	shown := creationPlan{Creation: c, Topic: t.Name}
+	shown := creationPlan{TopicCreation: c.Topics[0], SettingWarnings: c.SettingWarnings}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		shown.Settings = append(shown.Settings, setting{key, values[key]})
 	}
-	return dialog.Proposal{Plan: shown, LossKinds: c.Kinds(), Command: creationCommand(t), Button: "Create the topic",
-		Next: console.TopicURL(t.Name), Notice: "Topic " + t.Name + " was created.",
-		Apply: func() error {
-			resp, err := r.Admin.CreateTopic(r.Context(), t.Partitions, t.Replicas, t.Settings, t.Name)
-			return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
-		}}, nil
+	return dialog.Proposal{Plan: shown, LossKinds: c.Kinds(), Command: creationCommand(q), Button: "Create the topic",
+		Next: console.TopicURL(f.Name), Notice: "Topic " + f.Name + " was created.",
+		Apply: func() error { return plan.FirstError(c.Apply(r.Context())) }}, nil
 }
 
-func creationCommand(t plan.NewTopic) shell.Command {
-	line := shell.Holdfast("topic create", t.Name)
+func creationCommand(t plan.CreationRequest) shell.Command {
+	line := shell.Holdfast("topic create", t.Topics...)
 	if t.Partitions > 0 {
 		line = line.With("-p", t.Partitions)
 	}
@@ -145,11 +138,9 @@ type settingForm struct {
 }
 
 type settingPlan struct {
-	plan.Alteration
-	Topic     string
+	plan.TopicAlteration
 	From, To  setting
 	ToDefault bool
-	Ignored   string // Ignored, if not empty, explains why the setting has no effect.
 	Unread    unreadGroups
 }
 
@@ -163,23 +154,6 @@ type unreadGroups struct {
 func firstUnread(all []plan.Unread) unreadGroups {
 	const shown = 20
 	return unreadGroups{Groups: all[:min(shown, len(all))], More: max(0, len(all)-shown)}
-}
-
-// missingGroups returns an error if a plan may be missing groups with unconsumed records, for example because a
-// partition of __consumer_offsets has no leader.
-func missingGroups(r *console.Request) error {
-	sees, err := r.MaySeeCluster()
-	if err != nil {
-		return fmt.Errorf("ask whether all groups can be seen: %w", err)
-	}
-	if !sees {
-		return nil // The plan already states that it covers only the groups that the user can see.
-	}
-	n, err := lag.Uncoordinated(r.Context(), r.Admin)
-	if err == nil && n > 0 {
-		err = fmt.Errorf("some groups cannot be asked what they have read: %d partition(s) of %s have no leader", n, kafka.OffsetsTopic)
-	}
-	return err
 }
 
 func changeSetting(r *console.Request) (dialog.Dialog, error) {
@@ -206,10 +180,10 @@ func changeSetting(r *console.Request) (dialog.Dialog, error) {
 		change = kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key.Name}
 	}
 	return dialog.Dialog{Title: "Change a setting of " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic) + "/settings",
-		Name: "setting", Form: f, Propose: func() (dialog.Proposal, error) { return proposeSetting(r, t, before, change) }}, nil
+		Name: "setting", Form: f, Propose: func() (dialog.Proposal, error) { return proposeSetting(r, t.Topic, change) }}, nil
 }
 
-func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings, change kadm.AlterConfig) (dialog.Proposal, error) {
+func proposeSetting(r *console.Request, topic string, change kadm.AlterConfig) (dialog.Proposal, error) {
 	if change.Value != nil {
 		value, err := config.PlainValue(change.Name, *change.Value)
 		if err != nil {
@@ -217,84 +191,53 @@ func proposeSetting(r *console.Request, t kadm.TopicDetail, before plan.Settings
 		}
 		change.Value = &value
 	}
-	c := plan.Change{Topic: t.Topic, Before: before, Configs: []kadm.AlterConfig{change}}
-	if err := alter(r.Context(), r.Admin.ValidateAlterTopicConfigs, c); err != nil {
+	a, err := plan.AlterTopics(r.Context(), r.Conn, plan.AlterationRequest{Topics: []string{topic}, Configs: []kadm.AlterConfig{change}})
+	if err := plan.FirstError(a.Topics, err); err != nil {
 		return dialog.Proposal{}, err
 	}
-	a := plan.Alter(r.Context(), r.Conn.Client, c, r.Conn.Clock.Now())
-	if a.Expiry.Records > 0 {
-		a.Unknown = cmp.Or(a.Unknown, missingGroups(r))
-	}
-	to, _ := before.NewValue(change) // If no broker reports the default value, the plan shows the change without a value.
-	key, _ := config.TopicKey(change.Name)
-	shown := settingPlan{Alteration: a, Topic: t.Topic, From: setting{key.Name, before.Values[key.Name]}, To: setting{key.Name, to},
-		ToDefault: change.Op == kadm.DeleteConfig, Ignored: key.Ignored, Unread: firstUnread(a.Expiry.Unread)}
-	line := shell.Holdfast("topic alter", t.Topic).With("--set", key.Name+"="+to)
+	t, key := a.Topics[0], change.Name
+	to, _ := t.Before.NewValue(change) // If no broker reports the default value, the plan shows the change without a value.
+	shown := settingPlan{TopicAlteration: t, From: setting{key, t.Before.Values[key]}, To: setting{key, to},
+		ToDefault: change.Op == kadm.DeleteConfig, Unread: firstUnread(t.Expiry.Unread)}
+	line := shell.Holdfast("topic alter", topic).With("--set", key+"="+to)
 	if shown.ToDefault {
-		line = shell.Holdfast("topic alter", t.Topic).With("--delete", key.Name)
+		line = shell.Holdfast("topic alter", topic).With("--delete", key)
 	}
-	return dialog.Proposal{Plan: shown, LossKinds: append(a.Kinds(), plan.Kind{What: plan.Basis, Of: t.ID.String()}), Unknown: a.Unknown,
-		Command: line, Button: "Change the setting", Destructive: len(a.Kinds()) > 0,
-		Next: console.TopicURL(t.Topic) + "/settings", Notice: fmt.Sprintf("%s of topic %s was changed.", key.Name, t.Topic),
-		Apply: func() error { return alter(r.Context(), r.Admin.AlterTopicConfigs, c) }}, nil
-}
-
-// alter sends a topic settings change through `send`, which either validates or applies the change.
-func alter(ctx context.Context, send func(context.Context, []kadm.AlterConfig, ...string) (kadm.AlterConfigsResponses, error),
-	c plan.Change) error {
-	responses, err := send(ctx, c.Configs, c.Topic)
-	if err != nil {
-		return err
-	}
-	resp, err := responses.On(c.Topic, nil)
-	return cmp.Or(brokerErrorOf(resp.Err, resp.ErrMessage), err)
+	return dialog.Proposal{Plan: shown, LossKinds: t.Kinds(), Unknown: t.Unknown, Unchecked: t.Unchecked,
+		Command: line, Button: "Change the setting", Destructive: t.IsDestructive(),
+		Next: console.TopicURL(topic) + "/settings", Notice: fmt.Sprintf("%s of topic %s was changed.", key, topic),
+		Apply: func() error { return plan.FirstError(a.Apply(r.Context())) }}, nil
 }
 
 type topicDeletionPlan struct {
 	plan.TopicDeletion
 	Unread  unreadGroups
-	Keeping undeleteWindow
+	Keeping plan.Undo
+	Mirrors []plan.MirrorOffsets
+	Final   string // Final is the command that deletes the topic without keeping it.
 }
 
 func deleteTopic(r *console.Request) (dialog.Dialog, error) {
 	t, err := topicOf(r)
-	if t.IsInternal {
-		return dialog.Dialog{}, failure.Usagef("%s cannot be deleted: the brokers keep their own state there", t.Topic)
-	}
-	propose := func() (dialog.Proposal, error) {
-		list, err := plan.DeleteTopics(r.Context(), r.Admin, t.Topic)
-		if err != nil {
-			return dialog.Proposal{}, err
-		}
-		d := list[0]
-		d.FindDeadLetterGroups(r.Context(), r.Conn.Client)
-		d.Unknown = cmp.Or(d.Unknown, d.DeadLetterErr)
-		if d.Records > 0 {
-			d.FindUnread(r.Context(), r.Admin)
-			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))
-		}
-		kept, done := undeleteWindowOf(r, d), "Topic "+d.Topic+" was deleted."
-		if kept.IsKept() {
-			done += " The page of deleted topics can bring it back."
-		}
-		return dialog.Proposal{Plan: topicDeletionPlan{d, firstUnread(d.Unread), kept}, LossKinds: append(d.Kinds(), kept.kinds()...),
-			Unknown: d.Unknown, Command: shell.Holdfast("topic delete", d.Topic), Button: "Delete the topic", Destructive: true,
-			Retype: d.Topic, Next: topicsURL, Notice: done, Apply: func() error { return deleteByID(r, d.ID) }}, nil
-	}
 	return dialog.Dialog{Title: "Delete topic " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic), Name: "delete-topic",
-		Propose: propose}, err
+		Propose: func() (dialog.Proposal, error) { return proposeDeletion(r, t.Topic) }}, err
 }
 
-// deleteByID deletes a topic by id, so that a new topic that was just created under the same name is not deleted.
-func deleteByID(r *console.Request, id kadm.TopicID) error {
-	q := kmsg.NewPtrDeleteTopicsRequest()
-	q.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}
-	resp, err := q.RequestWith(r.Context(), r.Conn.Client)
-	switch {
-	case err != nil:
-		return err
-	case len(resp.Topics) != 1:
-		return fmt.Errorf("the broker has answered for %d topics", len(resp.Topics))
+func proposeDeletion(r *console.Request, topic string) (dialog.Proposal, error) {
+	// The plan reads reports of the controller, which a hung broker can delay.
+	d, err := plan.DeleteTopics(r.Context(), r.SlowConn, plan.DeletionRequest{Topics: []string{topic}})
+	if err != nil {
+		return dialog.Proposal{}, err
 	}
-	return brokerErrorOf(kerr.ErrorForCode(resp.Topics[0].ErrorCode), display.Deref(resp.Topics[0].ErrorMessage))
+	t, line, notice := d.Topics[0], shell.Holdfast("topic delete", topic), "Topic "+topic+" was deleted."
+	shown := topicDeletionPlan{t, firstUnread(t.Unread), d.Undo, d.Mirrors, line.With("--now").String()}
+	return dialog.Proposal{Plan: shown, LossKinds: d.Kinds(), Unknown: d.Unknown, Unchecked: d.Unchecked, IsBlocked: d.Refusal != nil,
+		Command: line, Button: "Delete the topic", Destructive: true, Retype: topic, Next: topicsURL, ResultNotice: &notice,
+		Apply: func() error {
+			results, err := d.Apply(r.Context())
+			if err == nil && results[0].KeptUntil != 0 {
+				notice += " The page of deleted topics can bring it back."
+			}
+			return plan.FirstError(results, err)
+		}}, t.LikelyRefusal
 }

@@ -100,7 +100,7 @@ func (u *undeletion) send(r *console.Request, order ops.Undeletion) error {
 		return err
 	}
 	u.Warning = display.Deref(resp.ErrorMessage)
-	err = brokerErrorOf(kerr.ErrorForCode(resp.ErrorCode), display.Deref(resp.ErrorMessage))
+	err = ops.BrokerErrorOf(kerr.ErrorForCode(resp.ErrorCode), display.Deref(resp.ErrorMessage))
 	if errors.Is(err, kerr.TopicAlreadyExists) && !u.IsRenamed() {
 		return failure.WithFix(err, "To have both topics, choose another name. To put this one in the place of the other, "+
 			"stop that topic's clients, delete it, and come back here.")

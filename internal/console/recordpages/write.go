@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/produce"
 )
 
@@ -60,14 +61,16 @@ func (p *pages) write(r *console.Request) error {
 	if err == nil {
 		err = p.encodeParts(r, record)
 	}
-	if err == nil && record.Key != nil && record.Partition < 0 && !r.PostForm.Has("anyway") {
-		if warning := partitioner.Check(r.Context(), r.Conn.Client, r.PathValue("topic")); warning != "" {
-			return p.showForm(r, writePage{Values: r.PostForm, KeyWarning: warning}, http.StatusUnprocessableEntity)
-		}
+	var w plan.Write
+	if err == nil {
+		w, err = plan.WriteRecord(r.Context(), r.Conn, plan.WriteRequest{Topic: r.PathValue("topic"), Partition: record.Partition,
+			Partitioner: partitioner, HasKey: record.Key != nil})
+	}
+	if w.KeyWarning != "" && !r.PostForm.Has("anyway") {
+		return p.showForm(r, writePage{Values: r.PostForm, KeyWarning: w.KeyWarning}, http.StatusUnprocessableEntity)
 	}
 	if err == nil {
-		record.Topic, record.Timestamp = r.PathValue("topic"), r.Conn.Clock.Now()
-		err = produce.ProduceOne(r.Context(), r.Conn.Client, record, partitioner)
+		err = w.Apply(r.Context(), record)
 	}
 	if err != nil {
 		problem := console.Explain(err)

@@ -4,13 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -21,19 +24,41 @@ type Change struct {
 	Configs []kadm.AlterConfig
 }
 
-// Alteration describes the data that a change of a topic's settings would lose.
+// AlterationRequest asks for the same changes to the settings of each topic.
+type AlterationRequest struct {
+	Topics  []string
+	Configs []kadm.AlterConfig
+	// AddsReplicas is true if the topics get more replicas before Apply. The brokers cannot validate a higher
+	// min.insync.replicas until then.
+	AddsReplicas bool
+}
+
+// Alteration is the plan for changing the settings of topics.
 type Alteration struct {
-	Costs  []Cost
-	Limits []Limit
-	Sooner []string // Sooner names the compaction delays that get shorter: MinLagKey, TombstonesKey or both.
+	Topics []TopicAlteration
+
+	conn    *ops.Conn
+	configs []kadm.AlterConfig
+}
+
+// TopicAlteration describes the data that a change of one topic's settings would lose. Nothing is counted for a change
+// that has a Refusal.
+type TopicAlteration struct {
+	Change
+	SettingWarnings
+	Gaps
+	ID      kadm.TopicID
+	Refusal error
+	Limits  []Limit
+	Sooner  []string // Sooner names the compaction delays that get shorter: MinLagKey, TombstonesKey or both.
 	// Idle names the retention limits that are being set, but have no effect while cleanup.policy is only
 	// "compact".
 	Idle       []string
 	Expiry     Expiry        // Expiry counts the existing records that the new Limits delete.
 	Compaction *Compaction   // Compaction is nil unless the change makes the topic compacted.
 	Waiting    RetentionWait // Waiting holds the groups that retention waits for after the change.
-	Missing    []string      // Missing holds the names newly added to retention.groups for which no group exists.
-	Unknown    error
+	// DeletesEvicted is true if the change deletes the records that a tiered topic has only in its store.
+	DeletesEvicted bool
 }
 
 // Expiry counts the existing records of a topic that retention will delete.
@@ -57,34 +82,107 @@ type Compaction struct {
 	Unknown error
 }
 
-// Alter works out which records a change of a topic's settings would delete. It changes nothing.
-func Alter(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Alteration {
+// AlterTopics has the brokers validate a change of settings, and works out which records it would delete.
+func AlterTopics(ctx context.Context, conn *ops.Conn, q AlterationRequest) (Alteration, error) {
+	adm := kadm.NewClient(conn.Client)
+	details, noIDs := describeTopics(ctx, conn, q.Topics...) // The permission to change settings does not include Describe.
+	before, err := SettingsOf(ctx, adm, q.Topics...)
+	if err != nil {
+		return Alteration{}, err
+	}
+	mustWait := func(c kadm.AlterConfig) bool { return q.AddsReplicas && c.Name == config.MinISRKey }
+	answers, err := adm.ValidateAlterTopicConfigs(ctx, slices.DeleteFunc(slices.Clone(q.Configs), mustWait), q.Topics...)
+	if err != nil {
+		return Alteration{}, err
+	}
+	a := Alteration{conn: conn, configs: q.Configs}
+	for _, topic := range q.Topics {
+		t := TopicAlteration{Change: Change{topic, before[topic], q.Configs}, ID: details[topic].ID, Refusal: refusalIn(answers, topic)}
+		if t.Refusal == nil {
+			t.findLosses(ctx, conn)
+		}
+		if t.Refusal == nil && noIDs != nil {
+			t.Unchecked = append(t.Unchecked, "whether "+topic+" is recreated before the change, because its id could not be read")
+		}
+		a.Topics = append(a.Topics, t)
+	}
+	return a, nil
+}
+
+func refusalIn(answers kadm.AlterConfigsResponses, topic string) error {
+	r, err := answers.On(topic, nil)
+	if err != nil {
+		return ErrUnanswered
+	}
+	return ops.BrokerErrorOf(r.Err, r.ErrMessage)
+}
+
+func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	values := map[string]*string{}
-	for _, config := range c.Configs {
-		if value, known := c.Before.NewValue(config); known {
-			values[config.Name] = &value
+	for _, c := range a.Configs {
+		if value, known := a.Before.NewValue(c); known {
+			values[c.Name] = &value
 		}
 	}
-	a := Alteration{Costs: Costs(values), Limits: c.Before.Losses(c.Configs), Idle: c.Before.ineffectiveLimits(c.Configs),
-		Sooner: c.Before.shortenedDelays(c.Configs), Unknown: c.Before.checkKnown(c.Configs)}
-	was := c.Before.Waiting()
-	a.Waiting = c.Before.waitingAfter(c.Configs)
-	a.Limits = append(a.Limits, was.shortenedTo(a.Waiting)...)
-	a.Missing = MissingGroups(ctx, kadm.NewClient(cl), a.Waiting.without(was))
-	if c.Before.BecomesCompacted(c.Configs) {
-		a.Compaction = new(Compact(ctx, cl, c.Topic))
-		a.Unknown = cmp.Or(a.Unknown, a.Compaction.Unknown)
+	was := a.Before.Waiting()
+	a.Waiting = a.Before.waitingAfter(a.Configs)
+	a.SettingWarnings = settingWarnings(ctx, conn, values, a.Waiting.without(was))
+	a.Limits = append(a.Before.Losses(a.Configs), was.shortenedTo(a.Waiting)...)
+	a.Idle, a.Sooner = a.Before.ineffectiveLimits(a.Configs), a.Before.shortenedDelays(a.Configs)
+	a.DeletesEvicted = a.Before.DeletesEvicted(a.Configs)
+	a.addUnknown(a.Before.checkKnown(a.Configs))
+	if a.Before.BecomesCompacted(a.Configs) {
+		a.Compaction = new(Compact(ctx, conn.Client, a.Topic))
+		a.addUnknown(a.Compaction.Unknown)
 	}
 	if len(a.Limits) > 0 {
-		a.Expiry = Expire(ctx, kadm.NewClient(cl), c, now)
-		a.Unknown = cmp.Or(a.Unknown, a.Expiry.Unknown)
+		a.Expiry = Expire(ctx, kadm.NewClient(conn.Client), a.Change, conn.Clock.Now())
+		a.addUnknown(a.Expiry.Unknown)
 	}
-	return a
+	if a.Expiry.Records > 0 {
+		a.addUnlistedGroups(ctx, conn, permissionsOf(ctx, conn))
+	}
+}
+
+// Apply changes the settings. It returns a.Topics with the brokers' final answers.
+func (a Alteration) Apply(ctx context.Context) ([]TopicAlteration, error) {
+	ids := map[string]kadm.TopicID{}
+	for _, t := range a.Topics {
+		if t.Refusal == nil {
+			ids[t.Topic] = t.ID
+		}
+	}
+	if len(ids) == 0 {
+		return a.Topics, nil
+	}
+	if err := checkIDs(ctx, a.conn, ids); err != nil {
+		return nil, err
+	}
+	answers, err := kadm.NewClient(a.conn.Client).AlterTopicConfigs(ctx, a.configs, slices.Sorted(maps.Keys(ids))...)
+	if err != nil {
+		return nil, err
+	}
+	results := slices.Clone(a.Topics)
+	for i, t := range results {
+		results[i].Refusal = cmp.Or(t.Refusal, refusalIn(answers, t.Topic))
+	}
+	return results, nil
+}
+
+func (a TopicAlteration) failure() error { return a.Refusal }
+
+// IsDestructive reports whether the change deletes records or puts them at risk.
+func (a TopicAlteration) IsDestructive() bool {
+	return slices.ContainsFunc(a.Kinds(), func(k Kind) bool { return k.What != Basis })
 }
 
 // Kinds returns the kinds of loss that the change of settings causes.
-func (a Alteration) Kinds() []Kind {
+func (a TopicAlteration) Kinds() []Kind {
 	kinds := append(costKinds(a.Costs), unreadKinds(a.Expiry.Unread)...)
+	kinds = append(kinds, Kind{Basis, a.ID.String()})
+	if a.DeletesEvicted {
+		kinds = append(kinds, Kind{ExistingRecords, config.RemoteDeleteKey})
+	}
 	for _, l := range a.Limits {
 		kinds = append(kinds, Kind{LowerLimit, l.Key})
 	}
@@ -162,8 +260,8 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		}
 	}
 	if e.Records > 0 {
-		e.Unread, unknown = unreadIn(ctx, adm, c.Topic, lost, c.Before.Waiting().Groups)
-		e.Unknown = cmp.Or(e.Unknown, unknown)
+		found := unreadIn(ctx, adm, topicLoss{c.Topic, lost, c.Before.Waiting().Groups})
+		e.Unread, e.Unknown = found.byTopic[c.Topic], cmp.Or(e.Unknown, found.unknown)
 	}
 	return e
 }

@@ -3,44 +3,19 @@ package plan
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 )
 
-// Cost is a topic setting that allows acknowledged records to be lost.
-type Cost struct {
-	Key, Value string
-	Why        string // Why is the explanation that config.Cost returns.
-}
-
-// Costs returns the settings that allow acknowledged records to be lost, sorted by key.
-func Costs(settings map[string]*string) (list []Cost) {
-	for _, key := range slices.Sorted(maps.Keys(settings)) {
-		if settings[key] == nil {
-			continue
-		}
-		if why := config.Cost(key, *settings[key]); why != "" {
-			list = append(list, Cost{Key: key, Value: *settings[key], Why: why})
-		}
-	}
-	return list
-}
-
-func costKinds(costs []Cost) (kinds []Kind) {
-	for _, c := range costs {
-		kinds = append(kinds, Kind{UnsafeSetting, c.Key})
-	}
-	return kinds
-}
-
-// NewTopic is a request to create a topic. A Partitions or Replicas of -1 selects the brokers' default.
-type NewTopic struct {
-	Name       string
+// CreationRequest asks for new topics. A Partitions or Replicas of -1 selects the brokers' default.
+type CreationRequest struct {
+	Topics     []string
 	Partitions int32
 	Replicas   int16
 	Settings   map[string]*string
@@ -54,9 +29,9 @@ type LowReplication struct {
 	Single  bool   // Single is true if the broker sent no warning and the replication factor is 1.
 }
 
-// LowReplicationOf derives the warning about too few replicas from a CreateTopics response. `factor` and `settings`
+// lowReplicationOf derives the warning about too few replicas from a CreateTopics response. `factor` and `settings`
 // are the values that were requested.
-func LowReplicationOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*string) LowReplication {
+func lowReplicationOf(r kadm.CreateTopicResponse, factor int16, settings map[string]*string) LowReplication {
 	_, asked := settings[config.MinISRKey]
 	switch {
 	case r.Err != nil:
@@ -70,34 +45,85 @@ func LowReplicationOf(r kadm.CreateTopicResponse, factor int16, settings map[str
 	return LowReplication{Single: factor == 1 || r.ReplicationFactor == 1}
 }
 
-// Creation describes a topic as it would be created, with any warnings.
+// Creation is the plan for creating topics.
 type Creation struct {
-	// Answer is the broker's validation result: the partition count and replication factor, or an error.
-	Answer  kadm.CreateTopicResponse
-	Costs   []Cost
-	Copies  LowReplication
-	Missing []string // Missing holds the names in retention.groups for which no group exists.
+	SettingWarnings
+	Topics  []TopicCreation
+	Brokers int // Brokers is the number of running brokers. It is looked up only if a topic gets a single replica.
+
+	conn    *ops.Conn
+	request CreationRequest
 }
 
-// Create has the brokers validate a new topic, without creating it.
-func Create(ctx context.Context, adm *kadm.Client, t NewTopic) (Creation, error) {
-	answers, err := adm.ValidateCreateTopics(ctx, t.Partitions, t.Replicas, t.Settings, t.Name)
+// TopicCreation is the brokers' answer about one new topic. They tell its Partitions, Replicas and Configs only to a
+// user who may read its settings.
+type TopicCreation struct {
+	Topic      string
+	Partitions int32
+	Replicas   int16
+	Configs    map[string]kadm.Config
+	Copies     LowReplication
+	Refusal    error
+}
+
+// CreateTopics has the brokers validate new topics.
+func CreateTopics(ctx context.Context, conn *ops.Conn, q CreationRequest) (Creation, error) {
+	answers, err := kadm.NewClient(conn.Client).ValidateCreateTopics(ctx, q.Partitions, q.Replicas, q.Settings, q.Topics...)
 	if err != nil {
 		return Creation{}, err
 	}
-	r, answered := answers[t.Name]
-	if !answered {
-		return Creation{}, fmt.Errorf("topic %q: %w", t.Name, errNoAnswer)
+	groups := config.ParseGroups(display.Deref(q.Settings[config.GroupsKey])).Names()
+	c := Creation{SettingWarnings: settingWarnings(ctx, conn, q.Settings, groups), conn: conn, request: q}
+	for _, topic := range q.Topics {
+		c.Topics = append(c.Topics, q.answerFor(topic, answers))
 	}
-	return Creation{Answer: r, Costs: Costs(t.Settings), Copies: LowReplicationOf(r, t.Replicas, t.Settings),
-		Missing: MissingGroups(ctx, adm, RetentionGroupsIn(t.Settings))}, nil
+	if slices.ContainsFunc(c.Topics, func(t TopicCreation) bool { return t.Copies.Single }) {
+		brokers, _ := ops.ListBrokers(ctx, conn.Client) // The number only refines a warning.
+		c.Brokers = len(brokers)
+	}
+	return c, nil
 }
 
-// Kinds returns the kinds of loss that the new topic's settings and replication factor allow.
+func (q CreationRequest) answerFor(topic string, answers kadm.CreateTopicResponses) TopicCreation {
+	r, isAnswered := answers[topic]
+	if !isAnswered {
+		r.Err = ErrUnanswered
+	}
+	return TopicCreation{Topic: topic, Partitions: r.NumPartitions, Replicas: r.ReplicationFactor, Configs: r.Configs,
+		Copies: lowReplicationOf(r, q.Replicas, q.Settings), Refusal: ops.BrokerErrorOf(r.Err, r.ErrMessage)}
+}
+
+// Apply creates the topics. It returns c.Topics with the brokers' final answers.
+func (c Creation) Apply(ctx context.Context) ([]TopicCreation, error) {
+	var accepted []string
+	for _, t := range c.Topics {
+		if t.Refusal == nil {
+			accepted = append(accepted, t.Topic)
+		}
+	}
+	q := c.request
+	answers, err := kadm.NewClient(c.conn.Client).CreateTopics(ctx, q.Partitions, q.Replicas, q.Settings, accepted...)
+	if err != nil {
+		return nil, err
+	}
+	results := slices.Clone(c.Topics)
+	for i, t := range results {
+		if t.Refusal == nil {
+			results[i] = q.answerFor(t.Topic, answers)
+		}
+	}
+	return results, nil
+}
+
+// Kinds returns the kinds of loss that the new topics' settings and replication factor allow.
 func (c Creation) Kinds() []Kind {
 	kinds := costKinds(c.Costs)
-	if c.Copies != (LowReplication{}) {
-		kinds = append(kinds, Kind{TooFewReplicas, fmt.Sprint(c.Answer.ReplicationFactor)})
+	for _, t := range c.Topics {
+		if t.Copies != (LowReplication{}) {
+			kinds = append(kinds, Kind{TooFewReplicas, fmt.Sprint(t.Replicas)})
+		}
 	}
 	return kinds
 }
+
+func (t TopicCreation) failure() error { return t.Refusal }

@@ -17,7 +17,7 @@ const (
 	TooFewReplicas                 // TooFewReplicas means that the replication factor is too low. Of is the replication factor.
 	LowerLimit                     // LowerLimit means that a setting makes records be deleted sooner. Of is its key.
 	Compacted                      // Compacted means that compaction will remove the older values of each key.
-	// ExistingRecords means that existing records are deleted. Of is the cleanup policy that deletes them, if any.
+	// ExistingRecords means that existing records are deleted. Of is the cleanup policy or setting that deletes them, if any.
 	ExistingRecords
 	UnreadRecords   // UnreadRecords means that a group has not read some of the deleted records. Of is the group.
 	GroupOffsets    // GroupOffsets means that committed offsets are deleted. Of is their topic.

@@ -165,59 +165,72 @@ func unreadKinds(list []Unread) (kinds []Kind) {
 // response is about 3 MB.
 const groupsAtOnce = 64
 
-// unreadIn counts, for each group, the records in `lost` that the group has not read. It covers the groups that the
-// user may describe, in the partitions where they have a committed offset. A group in retention.groups (`named`)
-// counts as reading every partition, even before its first commit.
-func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int32]loss, named []string) (list []Unread, unknown error) {
+// topicLoss holds the offsets that a change deletes in one topic, and the groups in its retention.groups.
+type topicLoss struct {
+	topic      string
+	partitions map[int32]loss
+	named      []string
+}
+
+// unreadBy counts the deleted records that a group has not read, in the partitions where it has a committed offset. A
+// group in retention.groups counts as reading every partition, even before its first commit.
+func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
+	u, err := Unread{Group: group}, r.Err
+	readsAll := slices.Contains(t.named, group) && err == nil
+	for p, l := range t.partitions {
+		c, committed := r.Committed.Lookup(t.topic, p)
+		if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
+			u.Records += r.unread(t.topic, p, l.likely, c.At)
+			u.Most += r.unread(t.topic, p, l.possible, c.At)
+		}
+	}
+	return u, err
+}
+
+// unreadGroups is the result of unreadIn.
+type unreadGroups struct {
+	byTopic        map[string][]Unread // Each list has the largest count first.
+	mayHaveOffsets bool                // mayHaveOffsets is false if no listed group has offsets in any of the topics.
+	unknown        error
+}
+
+// unreadIn finds the groups that have not read the deleted records, among those that the user may describe. It fetches
+// the offsets of each group once, however many topics there are.
+func unreadIn(ctx context.Context, adm *kadm.Client, topics ...topicLoss) unreadGroups {
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	groups, err := adm.ListGroups(ctx) // A partial result is used even if there is an error.
+	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil}
 	if err != nil {
-		unknown = fmt.Errorf("the list of groups: %w", err)
+		found.unknown = fmt.Errorf("the list of groups: %w", err)
 	}
-	all := slices.Compact(slices.Sorted(slices.Values(append(groups.Groups(), named...))))
-	for some := range slices.Chunk(all, groupsAtOnce) {
+	all := groups.Groups()
+	for _, t := range topics {
+		all = append(all, t.named...)
+	}
+	slices.Sort(all)
+	for some := range slices.Chunk(slices.Compact(all), groupsAtOnce) {
 		for group, r := range progressOf(ctx, adm, some...) {
-			u, err := Unread{Group: group}, r.Err
-			readsAll := slices.Contains(named, group) && err == nil
-			for p, l := range lost {
-				c, committed := r.Committed.Lookup(topic, p)
-				if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
-					u.Records += r.unread(topic, p, l.likely, c.At)
-					u.Most += r.unread(topic, p, l.possible, c.At)
-				}
-			}
-			if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
-				unknown = cmp.Or(unknown, fmt.Errorf("the offsets of group %q: %w", group, err))
-			}
-			if u.Most > 0 {
-				list = append(list, u)
+			for _, t := range topics {
+				found.add(t, group, r)
 			}
 		}
 	}
-	slices.SortFunc(list, func(x, y Unread) int {
-		return cmp.Or(cmp.Compare(y.Most, x.Most), strings.Compare(x.Group, y.Group))
-	})
-	return list, unknown
+	for _, list := range found.byTopic {
+		slices.SortFunc(list, func(x, y Unread) int { return cmp.Or(cmp.Compare(y.Most, x.Most), strings.Compare(x.Group, y.Group)) })
+	}
+	return found
 }
 
-// MayHaveGroups reports whether a group that the user may describe has offsets in one of the topics, or whether that
-// could not be determined.
-func MayHaveGroups(ctx context.Context, adm *kadm.Client, topics []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-	defer cancel()
-	groups, err := adm.ListGroups(ctx)
-	if err != nil {
-		return true
+func (g *unreadGroups) add(t topicLoss, group string, r Progress) {
+	u, err := t.unreadBy(group, r)
+	if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
+		g.unknown = cmp.Or(g.unknown, fmt.Errorf("the offsets of group %q: %w", group, err))
 	}
-	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
-		for _, r := range progressOf(ctx, adm, some...) {
-			if r.Err != nil || slices.ContainsFunc(topics, func(topic string) bool { return len(r.Committed[topic]) > 0 }) {
-				return true
-			}
-		}
+	if u.Most > 0 {
+		g.byTopic[t.topic] = append(g.byTopic[t.topic], u)
 	}
-	return false
+	g.mayHaveOffsets = g.mayHaveOffsets || err != nil || len(r.Committed[t.topic]) > 0
 }
 
 // evictedIn counts the offsets in `of` that only the store of a tiered topic has.

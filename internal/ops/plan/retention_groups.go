@@ -148,9 +148,22 @@ type TrimImpact struct {
 	Unknown error    // Unknown is the first error from fetching the offsets.
 }
 
-// ImpactOfTrim counts, for each group in w, the uncommitted records that deleting the offsets from `starts` up to
+// String describes the records that a trim would delete before the groups in retention.groups have committed
+// them. It returns "" if there are none.
+func (x TrimImpact) String() string {
+	var parts []string
+	for _, u := range x.Unread {
+		parts = append(parts, fmt.Sprintf("group %s has not committed about %d of these records", display.Clean(u.Group), u.Records))
+	}
+	if len(x.Unasked) > 0 {
+		parts = append(parts, fmt.Sprintf("%s may not have read them (%v)", GroupsText(x.Unasked), x.Unknown))
+	}
+	return strings.Join(parts, "; ")
+}
+
+// impactOfTrim counts, for each group in w, the uncommitted records that deleting the offsets from `starts` up to
 // `targets` would remove.
-func (w RetentionWait) ImpactOfTrim(ctx context.Context, adm *kadm.Client, topic string, starts, targets map[int32]int64) (x TrimImpact) {
+func (w RetentionWait) impactOfTrim(ctx context.Context, adm *kadm.Client, topic string, starts, targets map[int32]int64) (x TrimImpact) {
 	for _, s := range CommitsOf(ctx, adm, topic, w.Groups) {
 		if s.Unknown != nil {
 			x.Unasked, x.Unknown = append(x.Unasked, s.Group), cmp.Or(x.Unknown, s.Unknown)
@@ -167,8 +180,8 @@ func (w RetentionWait) ImpactOfTrim(ctx context.Context, adm *kadm.Client, topic
 	return x
 }
 
-// MissingGroups returns the names for which no group exists. It returns nil unless every coordinator has responded.
-func MissingGroups(ctx context.Context, adm *kadm.Client, names []string) []string {
+// missingGroups returns the names for which no group exists. It returns nil unless every coordinator has responded.
+func missingGroups(ctx context.Context, adm *kadm.Client, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
@@ -179,14 +192,6 @@ func MissingGroups(ctx context.Context, adm *kadm.Client, names []string) []stri
 		return nil // `cluster health` warns of a nonexistent group later.
 	}
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, exists := groups[name]; return exists })
-}
-
-// RetentionGroupsIn returns the groups listed in retention.groups in the settings of a new topic.
-func RetentionGroupsIn(settings map[string]*string) []string {
-	if value := settings[config.GroupsKey]; value != nil {
-		return config.ParseGroups(*value).Names()
-	}
-	return nil
 }
 
 // GroupsText formats group ids as "group a" or "groups a, b".

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -22,6 +24,7 @@ type TrimRequest struct {
 	Partitions []int32    // Partitions is empty for all partitions.
 	Offset     *int64     // Offset is the first offset to keep.
 	Time       *time.Time // Time keeps the first record at or after that time, and all later records.
+	Force      bool       // Force also deletes the records that groups in retention.groups have not committed.
 }
 
 // TrimStep is the part of a trim in one partition. It deletes the offsets from Start up to Target, or nothing if Target
@@ -36,16 +39,23 @@ type TrimStep struct {
 // Records returns the number of offsets that the step deletes.
 func (s TrimStep) Records() int64 { return max(0, s.Target-s.Start) }
 
-// Trim describes the records that a DeleteRecords request would delete.
+// Trim is the plan for deleting the oldest records of a topic.
 type Trim struct {
+	Gaps
 	Topic   string
+	ID      kadm.TopicID
 	Steps   []TrimStep
 	Records int64
 	AtMost  bool // AtMost is true if Records is an upper bound, because the topic is compacted.
 	Waiting RetentionWait
 	Impact  TrimImpact
-	Unread  []Unread // Unread lists all groups that have not read the records. FindUnread sets Unread and Unknown.
-	Unknown error
+	Unread  []Unread // Unread lists all groups that have not read the records.
+	// Refusal is set if the brokers would refuse some partitions because of retention.groups. No partition is trimmed then.
+	Refusal       error
+	LikelyRefusal error // LikelyRefusal is set for an internal topic.
+
+	conn  *ops.Conn
+	force bool
 }
 
 // ErrNoTrim means that a topic's cleanup policy does not allow a trim.
@@ -53,13 +63,19 @@ var ErrNoTrim = errors.New("cannot be trimmed")
 
 // TrimTopic works out which records a trim would delete. It deletes nothing. A trim never goes beyond the first offset of
 // an open transaction.
-func TrimTopic(ctx context.Context, adm *kadm.Client, q TrimRequest) (Trim, error) {
+func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error) {
+	// The id is read before the offsets, so that the offsets of a deleted topic are never applied to its successor.
+	details, err := describeTopics(ctx, conn, q.Topic)
+	if err = cmp.Or(err, details[q.Topic].Err); err != nil {
+		return Trim{}, position.InPartition(q.Topic, -1, err)
+	}
+	adm, topic := kadm.NewClient(conn.Client), details[q.Topic]
 	steps, err := q.steps(ctx, adm)
 	if err != nil {
 		return Trim{}, err
 	}
-	all, _ := SettingsOf(ctx, adm, q.Topic) // An error is ignored, because the brokers enforce these settings themselves.
-	settings := all[q.Topic]
+	t := Trim{Topic: q.Topic, ID: topic.ID, Steps: steps, LikelyRefusal: refuseInternal(topic, "trimmed"), conn: conn, force: q.Force}
+	settings := t.readSettings(ctx, conn, topic)[q.Topic] // If they cannot be read, the brokers still enforce them.
 	if settings.Values[PolicyKey] == "compact" {
 		why := trimNeedsDelete
 		if kafka.IsInternalTopic(q.Topic) {
@@ -67,17 +83,25 @@ func TrimTopic(ctx context.Context, adm *kadm.Client, q TrimRequest) (Trim, erro
 		}
 		return Trim{}, fmt.Errorf("%s %w: %s", display.Clean(q.Topic), ErrNoTrim, why)
 	}
-	t := Trim{Topic: q.Topic, Steps: steps, AtMost: settings.IsCompacted(), Waiting: settings.Waiting()}
-	from, to := map[int32]int64{}, map[int32]int64{}
+	t.AtMost, t.Waiting = settings.IsCompacted(), settings.Waiting()
+	from, to, lost := map[int32]int64{}, map[int32]int64{}, map[int32]loss{}
 	for _, s := range steps {
 		if s.Records() > 0 {
 			t.Records += s.Records()
-			from[s.Partition], to[s.Partition] = s.Start, s.Target
+			from[s.Partition], to[s.Partition], lost[s.Partition] = s.Start, s.Target, certainLoss(span{s.Start, s.Target})
 		}
 	}
-	if t.Records > 0 {
-		t.Impact = t.Waiting.ImpactOfTrim(ctx, adm, q.Topic, from, to)
+	if t.Records == 0 {
+		return t, nil
 	}
+	t.Impact = t.Waiting.impactOfTrim(ctx, adm, q.Topic, from, to)
+	if len(t.Impact.Unread) > 0 && !t.Waiting.Ends && !q.Force {
+		t.Refusal = failure.WithFix(fmt.Errorf("cannot trim: %s", t.ImpactText()), "Nothing was deleted. %s", trimPastGroups)
+	}
+	found := unreadIn(ctx, adm, topicLoss{q.Topic, lost, t.Waiting.Groups})
+	t.Unread = found.byTopic[q.Topic]
+	t.addUnknown(found.unknown)
+	t.addUnlistedGroups(ctx, conn, permissionsOf(ctx, conn))
 	return t, nil
 }
 
@@ -157,9 +181,9 @@ func (q TrimRequest) limit(s TrimStep, end, stable int64) (TrimStep, error) {
 	return s, nil
 }
 
-// Offsets returns the offsets for the DeleteRecords request. They include partitions that already start at their target,
+// offsets returns the offsets for the DeleteRecords request. They include partitions that already start at their target,
 // because an earlier trim may have reached only the leader.
-func (t Trim) Offsets() kadm.Offsets {
+func (t Trim) offsets() kadm.Offsets {
 	offsets := kadm.Offsets{}
 	for _, s := range t.Steps {
 		if s.Target > 0 {
@@ -169,48 +193,22 @@ func (t Trim) Offsets() kadm.Offsets {
 	return offsets
 }
 
-// IsRefused reports whether the brokers are known to refuse part of the trim unless it is forced, because groups in
-// retention.groups have not read the records.
-func (t Trim) IsRefused() bool { return len(t.Impact.Unread) > 0 && !t.Waiting.Ends }
+// IsEmpty reports whether Apply has no request to send.
+func (t Trim) IsEmpty() bool { return len(t.offsets()) == 0 }
 
-// FindUnread sets Unread to the groups that have not read all deleted records. It fetches the offsets of every group.
-func (t *Trim) FindUnread(ctx context.Context, adm *kadm.Client) {
-	lost := map[int32]loss{}
-	for _, s := range t.Steps {
-		lost[s.Partition] = certainLoss(span{s.Start, s.Target})
+// ImpactText says which groups in retention.groups have not read the records. It returns "" if all have.
+func (t Trim) ImpactText() string {
+	if text := t.Impact.String(); text != "" {
+		return fmt.Sprintf("%s keeps records until they are read (retention.groups): %s", display.Clean(t.Topic), text)
 	}
-	t.Unread, t.Unknown = unreadIn(ctx, adm, t.Topic, lost, t.Waiting.Groups)
+	return ""
 }
 
 // Kinds returns the kinds of loss that the trim causes.
 func (t Trim) Kinds() []Kind {
-	kinds := unreadKinds(t.Unread)
+	kinds := append(unreadKinds(t.Unread), Kind{Basis, t.ID.String()})
 	if t.Records > 0 {
 		kinds = append(kinds, Kind{What: ExistingRecords})
 	}
 	return kinds
-}
-
-// TrimPastGroups is the advice for a trim that the brokers refuse because of retention.groups.
-const TrimPastGroups = "Let the consumers catch up, trim less, or add --force to delete the records unread."
-
-const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
-
-// WhyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
-func WhyNotTrimmed(err error, named []string) string {
-	switch {
-	case errors.Is(err, kerr.PolicyViolation) && len(named) > 0:
-		return "the records wait for " + GroupsText(named) + " (retention.groups). " + TrimPastGroups
-	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
-		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
-	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		return "the leader cannot ask how far the groups of retention.groups have read, or whether there are any, because their " +
-			"coordinator or the controller does not answer. Trim again later, or add --force to delete the records read or not"
-	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
-		return "the leader has deleted the records, but a replica that may lead next still has them; " +
-			"trim again when the replicas are in sync"
-	case errors.Is(err, kerr.RequestTimedOut):
-		return "some replicas may have deleted the records, and others not; trim again"
-	}
-	return ""
 }

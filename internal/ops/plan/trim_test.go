@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
 )
 
 func TestTrim_NeedsOnlyTheLeadersOfItsPartitions(t *testing.T) {
@@ -59,11 +61,12 @@ func TestTrim_FailsIfALastStableOffsetIsUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	trim, err := TrimTopic(t.Context(), kadm.NewClient(cl), TrimRequest{Topic: "t"})
+	conn := &ops.Conn{Client: cl}
+	trim, err := TrimTopic(t.Context(), conn, TrimRequest{Topic: "t"})
 	if !errors.Is(err, kerr.UnknownServerError) || !strings.Contains(err.Error(), "partition 1") || len(trim.Steps) > 0 {
 		t.Errorf("all partitions: %+v, %v", trim, err)
 	}
-	if trim, err = TrimTopic(t.Context(), kadm.NewClient(cl), TrimRequest{Topic: "t", Partitions: []int32{0}}); len(trim.Steps) != 1 {
+	if trim, err = TrimTopic(t.Context(), conn, TrimRequest{Topic: "t", Partitions: []int32{0}}); len(trim.Steps) != 1 {
 		t.Errorf("only the partition whose offset is known: %+v, %v", trim, err)
 	}
 }

@@ -8,13 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/scan"
 )
 
@@ -67,21 +64,14 @@ func (p Partitioner) partition(key []byte, partitions int) int32 {
 	return int32(kgo.StickyKeyPartitioner(p.hasher()).ForTopic("").Partition(&kgo.Record{Key: key}, partitions))
 }
 
-// checkTimeout limits how long Check delays a write.
-const checkTimeout = 3 * time.Second
-
-// Check compares a few stored keys of a compacted topic with the partitions that p chooses for them, and returns a
-// warning or "". It sends no request that the user lacks the permission for, because the denial would appear in the
-// audit log.
-func (p Partitioner) Check(ctx context.Context, cl *kgo.Client, name string) (warning string) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	topic, err := scan.OpenTopic(ctx, cl, name) // The write itself reports a topic that cannot be reached.
-	if err != nil || len(topic.Partitions) < 2 || !topic.MayRead() || !mayBeCompacted(ctx, cl, topic) {
+// Check compares a few stored keys of a topic with the partitions that p chooses for them, and returns a warning or "".
+// It reads nothing without the permission, because the denial would appear in the audit log.
+func (p Partitioner) Check(ctx context.Context, topic *scan.Topic) (warning string) {
+	if len(topic.Partitions) < 2 || !topic.MayRead() {
 		return ""
 	}
 	all, sampled, misplaced := []Partitioner{Java, Librdkafka, Sarama}, 0, map[Partitioner]int{}
-	err = scan.SampleKeys(ctx, topic, slices.Sorted(maps.Keys(topic.Partitions)), func(partition int32, key []byte) {
+	err := scan.SampleKeys(ctx, topic, slices.Sorted(maps.Keys(topic.Partitions)), func(partition int32, key []byte) {
 		sampled++
 		for _, other := range all {
 			if other.partition(key, len(topic.Partitions)) != partition {
@@ -90,7 +80,7 @@ func (p Partitioner) Check(ctx context.Context, cl *kgo.Client, name string) (wa
 		}
 	})
 	if sampled == 0 && err != nil {
-		return fmt.Sprintf("The keys of topic %s could not be compared with the partitioner %s: %v", name, p, err)
+		return fmt.Sprintf("The keys of topic %s could not be compared with the partitioner %s: %v", topic.Topic, p, err)
 	}
 	if misplaced[p] == 0 {
 		return ""
@@ -106,14 +96,5 @@ func (p Partitioner) Check(ctx context.Context, cl *kgo.Client, name string) (wa
 		advice = "The stored keys match the partitioner " + strings.Join(matching, " or ") + "."
 	}
 	return fmt.Sprintf("%d of %d sampled keys of topic %s are not in the partition that the partitioner %s chooses, "+
-		"so a new record may neither replace nor delete its key. %s", misplaced[p], sampled, name, p, advice)
-}
-
-// mayBeCompacted reports whether a topic is compacted, or its settings are unknown.
-func mayBeCompacted(ctx context.Context, cl *kgo.Client, topic *scan.Topic) bool {
-	if !slices.Contains(topic.AuthorizedOperations, kadm.OpDescribeConfigs) {
-		return true
-	}
-	all, err := plan.SettingsOf(ctx, kadm.NewClient(cl), topic.Topic)
-	return err != nil || all[topic.Topic].Err != nil || all[topic.Topic].IsCompacted()
+		"so a new record may neither replace nor delete its key. %s", misplaced[p], sampled, topic.Topic, p, advice)
 }
