@@ -51,7 +51,8 @@ func WriteRecord(ctx context.Context, conn *ops.Conn, q WriteRequest) (Write, er
 	case lacksOnTopic(topic.TopicDetail, kadm.OpWrite):
 		w.Refusal = ops.BrokerErrorOf(kerr.TopicAuthorizationFailed, "this needs the Write permission on topic "+q.Topic)
 	case int(q.Partition) >= len(topic.Partitions):
-		w.Refusal = failure.Usagef("topic %s has the partitions 0 to %d", q.Topic, len(topic.Partitions)-1)
+		w.Refusal = failure.Usagef("partition %d does not exist: topic %s has the partitions 0 to %d",
+			q.Partition, q.Topic, len(topic.Partitions)-1)
 	case w.IsCompacted && !q.HasKey:
 		w.Refusal = ops.BrokerErrorOf(kerr.InvalidRecord, "topic "+q.Topic+" is compacted, so a record needs a key")
 	case q.HasKey && q.Partition < 0 && (w.IsCompacted || w.MayBeCompacted):
