@@ -389,3 +389,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} could not write events to its audit log"
+
+      - alert: HoldfastFinding
+        # The label "alert" names the rule that covers a finding, so this one gets those that have no other.
+        expr: max by (job, code) (holdfast_findings{alert="HoldfastFinding"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A broker of {{ $labels.job }} reports {{ $labels.code }}: see holdfast cluster health"

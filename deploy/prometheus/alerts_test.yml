@@ -397,3 +397,16 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, instance: a, severity: warning}
             exp_annotations: {summary: "A tiered partition on a nears its size limit: see holdfast cluster health"}
+
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="invalid-setting",severity="problem",alert="HoldfastFinding"}', values: 1x20}
+      - {series: 'holdfast_findings{job="holdfast",instance="b",code="invalid-setting",severity="problem",alert="HoldfastFinding"}', values: 1x20}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="disk-full",severity="not ready",alert="HoldfastDiskFull"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HoldfastFinding}
+      - eval_time: 15m
+        alertname: HoldfastFinding
+        exp_alerts:
+          - exp_labels: {job: holdfast, code: invalid-setting, severity: warning}
+            exp_annotations: {summary: "A broker of holdfast reports invalid-setting: see holdfast cluster health"}

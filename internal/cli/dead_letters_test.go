@@ -125,7 +125,7 @@ func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
 
 func TestDeadLetters_TheFixInTheDoctorsGuide(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/reference/health.md")
+	page, err := os.ReadFile("../../docs/reference/findings.md")
 	if err != nil {
 		t.Fatal(err)
 	}

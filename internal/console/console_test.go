@@ -20,7 +20,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
@@ -53,7 +52,7 @@ func probe() console.PageSet {
 					return err
 				}
 				v := s.Evaluate()
-				reasons := v.Of(healthcheck.Problem, healthcheck.Unknown)
+				reasons := v.Reasons()
 				return show(r, fmt.Sprint(len(s.Statuses), " answer, ", len(s.Partitions), " partitions, reasons ", reasons))
 			},
 			"GET /reports": func(r *console.Request) error {

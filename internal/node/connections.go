@@ -1,12 +1,13 @@
 package node
 
 import (
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/serving/admin"
 )
 
 // connectionChecks returns a health check if the broker is near or at a limit on connections.
-func (n *Node) connectionChecks() []admin.Check {
+func (n *Node) connectionChecks() []finding.Finding {
 	settings := n.broker.Settings()
 	open, byAddress := n.server.CountConnections()
 	u := healthcheck.ConnectionUse{Open: open}
@@ -15,10 +16,7 @@ func (n *Node) connectionChecks() []admin.Check {
 		u.AddAddress(count, settings.ConnectionsFrom(ip))
 	}
 	u.LimitedByFiles = u.Limit < settings.Connections
-	if c := healthcheck.Connections(u); c.Reason != "" {
-		return []admin.Check{c}
-	}
-	return nil
+	return finding.Found(healthcheck.Connections(u))
 }
 
 // openConnections returns the open connections and their limit, or nothing while the broker starts. It implements

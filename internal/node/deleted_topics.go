@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -32,9 +33,9 @@ func (n *Node) failedLogs() map[kafka.TopicIDPartition]error {
 }
 
 // deletedDamage returns a health check that lists this broker's offline or corrupt replicas of deleted topics.
-func (n *Node) deletedDamage(image *meta.Image) healthcheck.Check {
+func (n *Node) deletedDamage(image *meta.Image) finding.Finding {
 	if image.DeletedTotals().Topics == 0 {
-		return healthcheck.Check{}
+		return finding.Finding{}
 	}
 	damaged := slices.Collect(maps.Keys(n.broker.Offline()))
 	for _, u := range n.broker.Unrepaired() {

@@ -4,16 +4,16 @@ import (
 	"errors"
 	"fmt"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/serving/admin"
 )
 
 // diverged returns a health check that lists the replicas with committed records that their leader lacks, for
 // example after the leader's directory was restored from a backup. Such a replica looks like any lagging replica,
 // and an operator who "repaired" it by emptying its directory would lose the records.
-func diverged(replicas []*partition.Partition) []admin.Check {
+func diverged(replicas []*partition.Partition) []finding.Finding {
 	var places []string
 	for _, p := range replicas {
 		if d, is := errors.AsType[*partition.DivergedBelowHighWatermarkError](p.Err()); is {
@@ -24,7 +24,7 @@ func diverged(replicas []*partition.Partition) []admin.Check {
 	if len(places) == 0 {
 		return nil
 	}
-	return []admin.Check{{Name: "diverged", OK: true, Damage: true, Reason: fmt.Sprintf(
+	return []finding.Finding{finding.Diverged.Newf(
 		"%d replicas have acknowledged records that their leader lacks, and will not catch up. This may be the only copy: keep this "+
-			"broker's directory, and stop a leader that runs on a backup. %s", len(places), healthcheck.ListNames(places))}}
+			"broker's directory, and stop a leader that runs on a backup. %s", len(places), healthcheck.ListNames(places))}
 }

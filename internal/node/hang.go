@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/diskstallsvc"
@@ -32,7 +33,7 @@ func (n *Node) rejectionReason() string {
 	if since == 0 || !n.door.IsTurningAway() {
 		return ""
 	}
-	return healthcheck.HangingDisk(n.dir.Path(), since).Reason
+	return healthcheck.HangingDisk(n.dir.Path(), since).Text
 }
 
 // unlessHung runs f in a goroutine and returns its result. If the disk hangs first, unlessHung abandons the
@@ -66,7 +67,7 @@ func (n *Node) guardView(collect func() admin.View) func() admin.View {
 func (n *Node) hungView() admin.View {
 	v := n.outline(n.quorum.Image())
 	v.Storage.Hangs = true // Set even if the disk has just recovered, because this view lacks the partitions.
-	v.Checks = []admin.Check{healthcheck.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
+	v.Checks = []finding.Finding{healthcheck.HangingDisk(v.Storage.Path, n.probe.Reading().Hangs)}
 	return v
 }
 

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 )
 
 const (
@@ -44,7 +44,7 @@ func (n *Node) watchInSync(ctx context.Context) {
 		switch {
 		case check == nil && n.isAdmitted(image) && n.notInSync(image, false, near...).replicas == 0: // until then not every log is open
 			return
-		case check == nil || check.OK || image.IsDemoted(n.dir.Identity().NodeID):
+		case check == nil || check.Severity == finding.Warning || image.IsDemoted(n.dir.Identity().NodeID):
 			pause = insyncSlow
 		}
 		if n.wait(ctx, pause) != nil {
@@ -100,7 +100,7 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 }
 
 // check is what health says of them; nil: nothing.
-func (u unsynced) check(wait, left time.Duration) *admin.Check {
+func (u unsynced) check(wait, left time.Duration) *finding.Finding {
 	if u.replicas == 0 {
 		return nil
 	}
@@ -117,11 +117,12 @@ func (u unsynced) check(wait, left time.Duration) *admin.Check {
 		text += "; " + u.progress
 	}
 	if left > 0 {
-		return &admin.Check{Name: "replicas", Reason: fmt.Sprintf("%s; in %v this broker is ready without them (ready.in.sync.wait.ms)", text, left.Round(time.Second))}
+		return new(finding.CatchingUp.Newf("%s; in %v this broker is ready without them (ready.in.sync.wait.ms)", text,
+			left.Round(time.Second)))
 	}
 	if wait == 0 {
 		return nil
 	}
 	text = fmt.Sprintf("%s; this broker is ready anyway, %v after its start (ready.in.sync.wait.ms)", text, wait)
-	return &admin.Check{Name: "replicas", OK: true, Reason: text}
+	return new(finding.CatchingUp.New(text).As(finding.Warning))
 }

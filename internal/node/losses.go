@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/serving/report"
@@ -38,7 +39,7 @@ func statementOf(s meta.Attribution) report.Statement {
 
 // lossChecks returns health checks for the data losses that no operator has accepted, both those in the loss ledger
 // and those that this broker has not yet reported to the controller.
-func (n *Node) lossChecks() []healthcheck.Check {
+func (n *Node) lossChecks() []finding.Finding {
 	tails := n.dir.UnreportedTails()
 	// Read the image after the unreported tails, so that a tail that was just reported is found in the image.
 	image := n.quorum.Image()
@@ -51,7 +52,7 @@ func (n *Node) lossChecks() []healthcheck.Check {
 		places = append(places, place.String())
 	}
 	restored := slices.ContainsFunc(tails, func(t datadir.Tail) bool { return t.Restored })
-	all := []healthcheck.Check{healthcheck.OpenLosses(image), healthcheck.OpenTails(image),
+	all := []finding.Finding{healthcheck.OpenLosses(image), healthcheck.OpenTails(image),
 		healthcheck.UnreportedTails(image, places, restored, path.Join(n.o.DataDir, datadir.KeptName))}
-	return slices.DeleteFunc(all, func(c healthcheck.Check) bool { return c.Reason == "" })
+	return finding.Found(all...)
 }

@@ -1,9 +1,7 @@
 package node
 
 import (
-	"fmt"
-
-	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
 )
@@ -31,12 +29,12 @@ func (n *Node) fillUnread(v *admin.View) {
 // missedChecks returns health warnings about groups that missed records because the records were deleted unread. It
 // covers only groups listed in retention.groups: other groups have no retention guarantee, and every abandoned
 // group would add a warning.
-func (n *Node) missedChecks() (list []healthcheck.Check) {
+func (n *Node) missedChecks() (list []finding.Finding) {
 	for _, x := range n.coord.Missed() {
 		if x.IsNamed && len(list) < maxUnreadChecks {
-			list = append(list, healthcheck.Check{Name: "missed records", Reason: fmt.Sprintf(
+			list = append(list, finding.MissedRecords.Newf(
 				"group %q, which retention.groups names, has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
-				x.Group, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group))})
+				x.Group, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group)))
 		}
 	}
 	return list

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
@@ -136,7 +137,7 @@ type Node struct {
 	waits   atomic.Pointer[string] // what the start waits for; nil: nothing
 	built   atomic.Bool            // every part is there
 	ready   atomic.Bool
-	insync  atomic.Pointer[admin.Check] // replicas that are not in sync yet; nil: there are none
+	insync  atomic.Pointer[finding.Finding] // replicas that are not in sync yet; nil: there are none
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
 	done    chan struct{}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/cluster/reassignmentsvc"
@@ -93,7 +94,7 @@ func (n *Node) showReassignments(v *admin.View) {
 	v.Moves = &admin.Reassignments{Running: o.Running, Planned: o.Planned, Stuck: o.Stuck, BytesLeft: o.BytesLeft,
 		DeletedTopics: o.DeletedTopics, Continuous: o.Continuous, BudgetLeft: o.BudgetLeft}
 	for _, text := range o.Warnings {
-		v.Checks = append(v.Checks, admin.Check{Name: "moves", OK: true, Reason: text})
+		v.Checks = append(v.Checks, finding.ReassignmentWaits.New(text))
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
-	"holdfast/internal/serving/admin"
 )
 
 // retainedWarnAfter is how long a removed replica may remain on disk before the health report mentions it.
@@ -20,7 +20,7 @@ const retainedWarnAfter = 30 * time.Second
 
 // retainedReplicaChecks returns a health check that lists the removed replicas whose files this broker still keeps,
 // and why. Replicas with records that the partition may need come first.
-func (n *Node) retainedReplicaChecks() []admin.Check {
+func (n *Node) retainedReplicaChecks() []finding.Finding {
 	var needed, others []string
 	image := n.quorum.Image()
 	for _, s := range n.broker.RetainedReplicas() {
@@ -45,7 +45,7 @@ func (n *Node) retainedReplicaChecks() []admin.Check {
 	if len(needed) > 0 && image.DepartureOf(n.dir.Identity().NodeID).Stage != meta.Staying {
 		reason += ". Cancel this broker's drain or decommission first"
 	}
-	return []admin.Check{{Name: "removed replicas", OK: true, Reason: reason}}
+	return []finding.Finding{finding.RemovedReplicasKept.New(reason)}
 }
 
 func describeNeededReplica(s broker.RetainedReplica, t *meta.Topic, self kafka.BrokerID) string {
@@ -72,7 +72,7 @@ func describeWaitingReplica(s broker.RetainedReplica, t *meta.Topic) string {
 
 // joiningReplicas returns a health check that lists the added replicas that delay their reassignment, because they
 // must first verify the files left from an earlier assignment to this broker.
-func (n *Node) joiningReplicas() []admin.Check {
+func (n *Node) joiningReplicas() []finding.Finding {
 	var stuck, reading []string
 	image := n.quorum.Image()
 	for _, j := range n.broker.JoiningReplicas() {
@@ -93,12 +93,12 @@ func (n *Node) joiningReplicas() []admin.Check {
 		reason += ". Start the replicas that are down. If none is, cancel the reassignment, and repeat it when this broker has " +
 			"deleted its files"
 	}
-	return []admin.Check{{Name: "added replicas", OK: true, Reason: reason}}
+	return []finding.Finding{finding.AddedReplicasWait.New(reason)}
 }
 
 // keptOldCopies returns health checks for the old copies of replicas that this broker will not delete
 // automatically. A decommission waits until those copies are gone.
-func (n *Node) keptOldCopies() (list []admin.Check) {
+func (n *Node) keptOldCopies() (list []finding.Finding) {
 	var unread []string
 	for _, s := range n.broker.FailedReadChecks() {
 		if t := n.quorum.Image().TopicByID(s.ID.TopicID); t != nil {
@@ -106,17 +106,17 @@ func (n *Node) keptOldCopies() (list []admin.Check) {
 		}
 	}
 	if len(unread) > 0 {
-		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d stay, because their records cannot "+
-			"be read from the other replicas: %s", len(unread), healthcheck.ListNames(unread))})
+		list = append(list, finding.OldCopiesKept.Newf("%d stay, because their records cannot "+
+			"be read from the other replicas: %s", len(unread), healthcheck.ListNames(unread)))
 	}
 	if dirs := n.broker.PermanentOldCopies(); len(dirs) > 0 {
-		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d may have records that their partitions "+
-			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), healthcheck.ListNames(dirs))})
+		list = append(list, finding.OldCopiesKept.Newf("%d may have records that their partitions "+
+			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), healthcheck.ListNames(dirs)))
 	}
 	return list
 }
 
-func (n *Node) strayDirectories() []admin.Check {
+func (n *Node) strayDirectories() []finding.Finding {
 	var reason string
 	switch count, err := n.broker.Strays(), n.broker.StraysErr(); {
 	case err != nil && n.ready.Load():
@@ -127,5 +127,5 @@ func (n *Node) strayDirectories() []admin.Check {
 	default:
 		return nil
 	}
-	return []admin.Check{{Name: "directories", OK: true, Reason: reason}}
+	return []finding.Finding{finding.StrayDirectories.New(reason)}
 }

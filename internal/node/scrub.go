@@ -4,20 +4,20 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/replication/broker"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/datadir"
 )
 
 // lateScrub returns a health warning if the scrub (the background checksum verification) has not checked some
 // closed segments for too long.
-func (n *Node) lateScrub() []admin.Check {
+func (n *Node) lateScrub() []finding.Finding {
 	a, known := n.broker.ScrubAge()
 	if !known || !a.IsOverdue() { // A broker that does not know the age yet already reports that it is not ready.
 		return nil
 	}
-	return []admin.Check{{Name: "scrub", OK: true, Reason: whyScrubIsLate(a)}}
+	return []finding.Finding{finding.ScrubLate.New(whyScrubIsLate(a))}
 }
 
 func whyScrubIsLate(a broker.ScrubAge) string {

@@ -3,10 +3,9 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 
-	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -85,17 +84,19 @@ func (p *secretCheck) failureLocked(id kafka.BrokerID) error {
 
 // check returns a health check that reports an unreadable secret file, or else the first broker in `others` with
 // which the changed secret is not known to work.
-func (p *secretCheck) check(others []kafka.BrokerID) healthcheck.Check {
+func (p *secretCheck) check(others []kafka.BrokerID) (c finding.Finding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := healthcheck.Check{Name: "secret", OK: true, Damage: len(others) > 0}
 	if p.mu.unreadable != nil {
-		c.Reason = fmt.Sprintf("the one in use stays until a restart, but its file is of no use: %v", p.mu.unreadable)
+		c = finding.BrokerSecret.Newf("the one in use stays until a restart, but its file is of no use: %v", p.mu.unreadable)
+		if len(others) == 0 {
+			c.Severity = finding.Warning
+		}
 		return c
 	}
 	for _, id := range others {
 		if err := p.failureLocked(id); err != nil {
-			c.Reason = fmt.Sprintf("it was changed, and no new connection with broker %d has succeeded since: %v. Restart no "+
+			c = finding.BrokerSecret.Newf("it was changed, and no new connection with broker %d has succeeded since: %v. Restart no "+
 				"broker until each accepts the first secret of the other", id, err)
 			break
 		}

@@ -3,11 +3,11 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
@@ -86,7 +86,7 @@ const maxStuckChecks = 10
 
 // shareGroupChecks returns one health check for each combination of share group, topic and kind of persistent
 // problem. The oldest problem comes first.
-func shareGroupChecks(problems []sharepartitionsvc.Problem) (list []healthcheck.Check) {
+func shareGroupChecks(problems []sharepartitionsvc.Problem) (list []finding.Finding) {
 	type subject struct {
 		groupTopic
 		kind wire.QueueProblem
@@ -106,7 +106,7 @@ func shareGroupChecks(problems []sharepartitionsvc.Problem) (list []healthcheck.
 			healthcheck.DescribeStuck(t.Kind, t.Group, t.Why)))
 	}
 	if more := len(firsts) - len(list); more > 0 {
-		list = append(list, healthcheck.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
+		list = append(list, finding.StuckShareGroup.Newf("%d more of this kind are not shown", more))
 	}
 	return list
 }

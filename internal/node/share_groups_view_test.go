@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -36,19 +37,19 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 		return sharepartitionsvc.Problem{Group: group, Topic: "jobs", Kind: wire.DeadLettersRefused, Why: "it does not exist", For: since}
 	}
 	list := shareGroupChecks([]sharepartitionsvc.Problem{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
-	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].EffectiveCause() != "" {
+	if len(list) != 1 || list[0].Severity != finding.Warning {
 		t.Fatalf("%+v", list)
 	}
 	for _, want := range []string{`"a"`, "2 partition(s)", "1m", "it does not exist", "holdfast group config get a"} {
-		if !strings.Contains(list[0].Reason, want) {
-			t.Errorf("%q is missing: %s", want, list[0].Reason)
+		if !strings.Contains(list[0].Text, want) {
+			t.Errorf("%q is missing: %s", want, list[0].Text)
 		}
 	}
 	var many []sharepartitionsvc.Problem
 	for i := range maxStuckChecks + 3 {
 		many = append(many, stuck(fmt.Sprint(i), time.Hour))
 	}
-	if list := shareGroupChecks(many); len(list) != maxStuckChecks+1 || !strings.HasPrefix(list[maxStuckChecks].Reason, "3 more") {
+	if list := shareGroupChecks(many); len(list) != maxStuckChecks+1 || !strings.HasPrefix(list[maxStuckChecks].Text, "3 more") {
 		t.Errorf("%+v", list)
 	}
 }

@@ -423,8 +423,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
 	}
-	if c := n.bootstrapCheck(n.quorum.Image()); c.Reason != "" {
-		n.o.Log.Warn(c.Reason)
+	if c := n.bootstrapCheck(n.quorum.Image()); c.Text != "" {
+		n.o.Log.Warn(c.Text)
 	}
 	n.door.Open(n.api)
 	others := func() []kafka.BrokerID { return liveOthers(n.quorum.Image(), id.NodeID) }

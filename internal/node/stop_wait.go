@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/report"
 )
 
@@ -45,9 +45,9 @@ func (n *Node) EndStopWait() bool {
 
 // checks returns a health check while the broker delays its shutdown. Other brokers read this check, so that they
 // do not wait for a broker that is also shutting down.
-func (s *stopWait) checks() []admin.Check {
+func (s *stopWait) checks() []finding.Finding {
 	if w := s.now.Load(); w != nil {
-		return []admin.Check{{Name: healthcheck.Stopping, Reason: "it waits before it stops: " + w.why}}
+		return []finding.Finding{finding.WaitsToStop.New("it waits before it stops: " + w.why)}
 	}
 	return nil
 }

@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/serving/admin"
 )
 
 // tierRecovery returns a health check that lists the tiered partitions which this broker should lead, but whose logs it
 // cannot make continue the records in the store. The metadata names a leader for them, so no other check notices.
-func tierRecovery(failed map[*partition.Partition]error) []admin.Check {
+func tierRecovery(failed map[*partition.Partition]error) []finding.Finding {
 	var places []string
 	for p, err := range failed {
 		places = append(places, fmt.Sprintf("%s-%d (%v)", p.Topic(), p.ID().Partition, err))
@@ -20,7 +20,6 @@ func tierRecovery(failed map[*partition.Partition]error) []admin.Check {
 		return nil
 	}
 	slices.Sort(places)
-	return []admin.Check{{Name: "tier recovery", OK: true, Damage: true,
-		Reason: "these tiered partitions serve no requests, because this " +
-			"broker cannot set aside the local records that the store replaces, and keeps trying: " + healthcheck.ListNames(places)}}
+	return []finding.Finding{finding.TierRecovery.New("these tiered partitions serve no requests, because this " +
+		"broker cannot set aside the local records that the store replaces, and keeps trying: " + healthcheck.ListNames(places))}
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -15,15 +16,12 @@ import (
 
 // checkTransactions returns the health checks about transactions. It lists a bounded number of problematic
 // transactions, and visits no partition if the cluster has never used transactions.
-func (n *Node) checkTransactions(image *meta.Image) []admin.Check {
+func (n *Node) checkTransactions(image *meta.Image) []finding.Finding {
 	if image.FeatureLevel() < meta.LevelTransactions {
 		return nil
 	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
-		if c := healthcheck.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())); c.Reason != "" {
-			return []admin.Check{c}
-		}
-		return nil
+		return finding.Found(healthcheck.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())))
 	}
 	now := n.broker.Confirmer().Stamp()
 	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(healthcheck.MarkerDelayLimit.Milliseconds()),

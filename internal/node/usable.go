@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/groupsvc"
@@ -13,32 +14,32 @@ import (
 
 // serviceChecks returns the health checks that do not concern partitions: bootstrap, the broker secret, the schema
 // registry, group coordinators and OAUTHBEARER keys. It omits checks that have nothing to report.
-func (n *Node) serviceChecks() []healthcheck.Check {
+func (n *Node) serviceChecks() []finding.Finding {
 	image := n.quorum.Image()
-	list := []healthcheck.Check{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	list := []finding.Finding{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
 		s := n.schemas.registrar.Status()
 		list = append(list, healthcheck.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
 		list = slices.Concat(list, n.groupChecks(image), tokenChecks(n.tokenKeys))
 	}
-	return slices.DeleteFunc(list, func(c healthcheck.Check) bool { return c.Reason == "" })
+	return finding.Found(list...)
 }
 
-func (n *Node) groupChecks(image *meta.Image) []healthcheck.Check {
+func (n *Node) groupChecks(image *meta.Image) []finding.Finding {
 	if image.TopicByName(groupsvc.OffsetsTopic) == nil {
 		s := n.broker.Settings()
-		return []healthcheck.Check{healthcheck.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor),
+		return []finding.Finding{healthcheck.OffsetsTopicCreatable(cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor),
 			len(image.Hosts()))}
 	}
 	s := n.coord.State(n.dir.Identity().NodeID)
-	return []healthcheck.Check{
+	return []finding.Finding{
 		healthcheck.UnloadedGroups(s.Unloaded),
 		healthcheck.GroupMemory("committed offsets", s.Held.Offsets, s.Most.Offsets),
 		healthcheck.GroupMemory("members of groups", s.Held.Members, s.Most.Members),
 	}
 }
 
-func tokenChecks(byListener map[string]*jwks.Keys) (list []healthcheck.Check) {
+func tokenChecks(byListener map[string]*jwks.Keys) (list []finding.Finding) {
 	for _, listener := range slices.Sorted(maps.Keys(byListener)) {
 		keys := byListener[listener]
 		list = append(list, healthcheck.TokenKeys(listener, keys.Current().Len(), keys.IsFailing()))
@@ -48,9 +49,9 @@ func tokenChecks(byListener map[string]*jwks.Keys) (list []healthcheck.Check) {
 
 // bootstrapCheck reports a single broker that has no bootstrap addresses. It reports nothing once other brokers
 // have joined, because the first broker of a cluster needs no bootstrap addresses.
-func (n *Node) bootstrapCheck(image *meta.Image) healthcheck.Check {
+func (n *Node) bootstrapCheck(image *meta.Image) finding.Finding {
 	if len(n.o.Config.Bootstrap) > 0 || len(image.Brokers()) > 1 {
-		return healthcheck.Check{}
+		return finding.Finding{}
 	}
 	return healthcheck.Alone(n.o.Config.SuggestOthers)
 }

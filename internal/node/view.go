@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -31,18 +32,14 @@ func (n *Node) summary() admin.View {
 	v.Checks = append(v.Checks, n.lossChecks()...)
 	v.Checks = append(v.Checks, n.checkTransactions(image)...)
 	if d := n.quorum.Describe(); d.Fork != "" {
-		v.Checks = append(v.Checks, admin.Check{Name: "metadata", OK: true, Damage: true, Reason: d.Fork})
+		v.Checks = append(v.Checks, finding.MetadataForked.New(d.Fork))
 	}
 	v.Risks = n.risks(image, v.Quorum)
 	n.showReassignments(&v)
 	n.showDemotion(image, &v)
 	n.showLinks(image, &v)
 	if v.Quorum.IsLeader {
-		for _, c := range []healthcheck.Check{healthcheck.FewerReplicas(image), healthcheck.DeletedReplicas(image)} {
-			if c.Reason != "" {
-				v.Checks = append(v.Checks, c)
-			}
-		}
+		v.Checks = append(v.Checks, finding.Found(healthcheck.FewerReplicas(image), healthcheck.DeletedReplicas(image))...)
 	}
 	return v
 }
@@ -136,7 +133,7 @@ func (n *Node) viewOfStart() admin.View {
 		reason = *waits
 	}
 	return admin.View{Broker: who.Broker, ClusterID: who.Cluster.String(), Version: n.o.Version, Started: n.started,
-		Checks: []admin.Check{{Name: "serving", Reason: reason}}, Facts: brokerfacts.Facts{Machine: n.o.Config.Machine}}
+		Checks: []finding.Finding{finding.NotServing.New(reason)}, Facts: brokerfacts.Facts{Machine: n.o.Config.Machine}}
 }
 
 func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Partition {
@@ -187,35 +184,30 @@ func (n *Node) followers(replicas []isr.ReplicaState) (list []admin.Follower) {
 }
 
 // checks are the conditions of readiness.
-func (n *Node) checks() []admin.Check {
-	var out []admin.Check
-	add := func(name string, ok bool, reason string) {
-		if ok {
-			reason = ""
-		}
-		out = append(out, admin.Check{Name: name, OK: ok, Reason: reason})
-	}
-	add("serving", n.ready.Load(), "the broker is starting or stopping")
+func (n *Node) checks() []finding.Finding {
 	me := n.quorum.Image().Broker(n.dir.Identity().NodeID)
-	add("admitted", me != nil && !me.Fenced && !n.life.IsIsolated(),
-		"no contact with the controller: other brokers may have taken over this broker's partitions"+
-			brokenLinksSuffix(n.life.Links.Broken()))
+	out := []finding.Finding{
+		finding.NotServing.If(!n.ready.Load(), "the broker is starting or stopping"),
+		finding.NotAdmitted.If(me == nil || me.Fenced || n.life.IsIsolated(),
+			"no contact with the controller: other brokers may have taken over this broker's partitions"+
+				brokenLinksSuffix(n.life.Links.Broken())),
+	}
 	out = append(out, n.stopWait.checks()...)
 	if c := n.insync.Load(); c != nil {
 		out = append(out, *c)
 	}
 	err := n.dir.Err()
-	add("storage", err == nil, fmt.Sprint(err))
+	out = append(out, finding.StorageFailed.If(err != nil, fmt.Sprint(err)))
 	failed := n.unexplained()
 	// Whatever is wrong with single partitions, everything else serves: that is no reason to
 	// send nobody here.
 	if len(failed) > 0 {
-		out = append(out, admin.Check{Name: "logs", OK: true, Damage: true, Reason: n.unopened(failed)})
+		out = append(out, finding.LogsClosed.New(n.unopened(failed)))
 	} else {
-		add("logs", true, "")
+		out = append(out, finding.LogsClosed.If(false, ""))
 	}
 	if segments := n.corruptSegments(); segments > 0 {
-		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(segments)})
+		out = append(out, finding.CorruptData.New(n.corrupt(segments)))
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	out = append(out, diverged(withoutDeleted(n.broker.Partitions()))...)
@@ -225,12 +217,11 @@ func (n *Node) checks() []admin.Check {
 	out = append(out, n.lateScrub()...)
 	out = append(out, n.connectionChecks()...)
 	if missing := n.missingFounders(); missing != "" {
-		out = append(out, admin.Check{Name: "founding", OK: true, Damage: true, Reason: missing})
+		out = append(out, finding.FounderMissing.New(missing))
 	}
 	free, _ := n.dir.Space()
-	add("disk space", !n.dir.Full(), fmt.Sprintf("the broker takes no writes: %s has %d MiB free and needs %d MiB",
-		n.dir.Path(), free>>20, n.dir.Wanted()>>20))
-	return out
+	return append(out, finding.DiskFull.If(n.dir.Full(), fmt.Sprintf("the broker takes no writes: %s has %d MiB free and needs %d MiB",
+		n.dir.Path(), free>>20, n.dir.Wanted()>>20)))
 }
 
 func (n *Node) fillRequests(v *admin.View) {

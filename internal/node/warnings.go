@@ -7,28 +7,18 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/datadir"
 )
 
 // warnings are checks that hold and have something to say: the broker serves, and its
 // operator should do something.
-func (n *Node) warnings() (list []admin.Check) {
-	say := func(name, reason string, damage bool) {
-		if reason != "" {
-			list = append(list, admin.Check{Name: name, OK: true, Reason: reason, Damage: damage})
-		}
-	}
-	take := func(c healthcheck.Check) {
-		if c.Reason != "" {
-			c.OK = true
-			list = append(list, c)
-		}
-	}
+func (n *Node) warnings() (list []finding.Finding) {
+	take := func(results ...finding.Finding) { list = append(list, finding.Found(results...)...) }
 	image := n.quorum.Image()
 	var taken []kafka.TopicIDPartition
 	for id, err := range n.failedLogs() {
@@ -41,50 +31,50 @@ func (n *Node) warnings() (list []admin.Check) {
 	if err := n.probe.Reading().Err; err != nil && !n.dir.Full() && n.dir.Err() == nil {
 		take(healthcheck.FailedProbe(err))
 	}
-	say("open files", n.tooManyLogs(), true)
+	take(finding.OpenFiles.New(n.tooManyLogs()))
 	for _, w := range n.broker.Settings().Unsafe() {
-		c := healthcheck.Check{Name: "unsafe setting", Reason: w.String()}
+		kind := finding.UnsafeSetting
 		if strings.HasPrefix(w.Key, "log.dir") {
-			c.Cause = healthcheck.TemporaryDirectory
+			kind = finding.TemporaryDirectory
 		}
-		take(c)
+		take(kind.New(w.String()))
 	}
-	if !(healthcheck.Broker{Checks: list}).Has(healthcheck.TemporaryDirectory) {
-		take(healthcheck.Check{Name: "file system", Reason: n.o.Ephemeral, Cause: healthcheck.TemporaryDirectory})
+	if !(healthcheck.Broker{Checks: list}).Has(finding.TemporaryDirectory) {
+		take(finding.VolatileFileSystem.New(n.o.Ephemeral))
 	}
 	for _, reason := range n.throttledReplicas() {
-		say("replication throttle", reason, false)
+		take(finding.ReplicationThrottled.New(reason))
 	}
 	expired, aged := n.oldCertificates()
 	for _, reason := range expired {
-		say("certificate", reason, true)
+		take(finding.CertificateExpires.New(reason).As(finding.Problem))
 	}
 	for _, reason := range aged {
-		say("certificate", reason, false)
+		take(finding.CertificateExpires.New(reason))
 	}
 	for _, reason := range n.openListeners() {
-		say("open listener", reason, false)
+		take(finding.OpenListener.New(reason))
 	}
 	for _, reason := range append(ineffectiveACLs(image, n.broker.Settings().Access.Mode), unreadGroups(image, n.o.Config)...) {
-		say("access rules", reason, false)
+		take(finding.IneffectiveACLs.New(reason))
 	}
-	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
+	take(finding.ListenersDiffer.New(missingListeners(image, n.dir.Identity().NodeID)))
 	producers := n.broker.ProducerMemory()
-	say("producer memory", n.producerMemoryWarning(producers), producers.IsFull())
-	say("compaction", n.lateCompaction(), false)
-	say("clock", n.time.Warning(), false)
-	say("last run", n.runs.warning(), false)
-	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), shareGroupChecks(n.dispatcher.Problems())) {
-		take(c)
+	memory := finding.ProducerMemory.New(n.producerMemoryWarning(producers))
+	if producers.IsFull() {
+		memory.Severity = finding.Problem
 	}
-	say("audit log", n.auditWarning(), false)
+	take(memory)
+	take(finding.CompactionLate.New(n.lateCompaction()))
+	take(finding.ClockSkew.New(n.time.Warning()))
+	take(finding.LastRunUnwritable.New(n.runs.warning()))
+	take(slices.Concat(n.unreadChecks(), n.missedChecks(), shareGroupChecks(n.dispatcher.Problems()))...)
+	take(finding.AuditLogUnwritable.New(n.auditWarning()))
 	uneven := n.life.Balance.Imbalance()
 	take(healthcheck.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))
 	take(healthcheck.MinISRHeadroom(image))
 	take(healthcheck.BoundedMinISR(n.broker.Settings(), image))
-	for _, c := range healthcheck.Policy(n.broker.Settings(), image, n.broker.Doubted.All()) {
-		take(c)
-	}
+	take(healthcheck.Policy(n.broker.Settings(), image, n.broker.Doubted.All())...)
 	return list
 }
 

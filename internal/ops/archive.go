@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
@@ -48,7 +49,7 @@ func explainNoArchive(a *Conn, err error) error {
 
 // Backups returns the problems with the cluster's backups and restores. It sends no request if no broker's status
 // mentions an archive.
-func (s *survey) Backups(ctx context.Context, a *Conn) ([]archivestatus.Finding, error) {
+func (s *survey) Backups(ctx context.Context, a *Conn) ([]finding.Finding, error) {
 	has := false
 	for _, status := range s.Statuses {
 		has = has || status.Archive

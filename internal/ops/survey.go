@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -99,7 +100,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 			continue // Unfenced brokers are added from the metadata below.
 		}
 		x := healthcheck.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
-		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(healthcheck.DiskHangs) {
+		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(finding.DiskHangs) {
 			x.Checks = said.Checks
 		}
 		if b.Host != "" {
@@ -290,9 +291,9 @@ func (s *survey) eligibleNonVoters() (idle int) {
 func BrokerOfStatus(s report.BrokerStatus) healthcheck.Broker {
 	b := healthcheck.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters),
 		Facts: s.Printable()}
-	for _, c := range s.Checks {
-		c.Reason = display.Clean(c.Reason)
-		b.Checks = append(b.Checks, healthcheck.Check(c))
+	for _, c := range s.Findings() {
+		c.Text = display.Clean(c.Text)
+		b.Checks = append(b.Checks, c)
 	}
 	return b
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -76,7 +77,7 @@ func (s *survey) addUnappliedDemotion() {
 	}
 	for _, m := range newest.Members {
 		b, disk := s.member(m.ID), s.Statuses[int32(m.ID)].Disk
-		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(healthcheck.Demoted) {
+		if m.Demoted && b != nil && !b.Fenced && disk != nil && !b.Has(finding.Demoted) {
 			b.Checks = append(b.Checks, healthcheck.DemotedWithStaleMetadata(m.ID, time.Duration(disk.ProbeSeconds*float64(time.Second))))
 		}
 	}

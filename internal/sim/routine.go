@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	healthfinding "holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -69,7 +70,7 @@ func (w *World) unhealthy() string {
 		return !b.IsLive() || slices.ContainsFunc(c.Controllers, func(x healthcheck.Controller) bool { return x.ID == b.ID })
 	})))
 	if h := c.Evaluate(); !h.IsHealthy() {
-		return h.Of(healthcheck.Problem, healthcheck.Unknown)[0]
+		return h.Reasons()[0]
 	}
 	return ""
 }
@@ -82,13 +83,12 @@ func (n *node) status(b *meta.Broker) healthcheck.Broker {
 		return s
 	}
 	s.NoController = n.quorum.Leader() == kafka.NoBroker
-	s.Checks = []healthcheck.Check{{Name: "admitted", OK: n.epoch == b.Epoch && !n.isolated}, {Name: "serving", OK: n.shutdown == nil},
-		{Name: "logs", OK: len(n.damage) == 0}}
-	if n.dir.Full() {
-		s.Checks = append(s.Checks, healthcheck.Check{Name: "disk space", Cause: healthcheck.DiskFull})
-	}
+	s.Checks = healthfinding.Found(healthfinding.NotAdmitted.If(n.epoch != b.Epoch || n.isolated, "no contact with the controller"),
+		healthfinding.NotServing.If(n.shutdown != nil, "it is stopping"),
+		healthfinding.LogsClosed.If(len(n.damage) > 0, "a log is damaged"),
+		healthfinding.DiskFull.If(n.dir.Full(), "the disk is full"))
 	if n.hang.isNoticed() {
-		s.Checks = []healthcheck.Check{healthcheck.HangingDisk(dataDir, n.hang.watch.Hangs())}
+		s.Checks = []healthfinding.Finding{healthcheck.HangingDisk(dataDir, n.hang.watch.Hangs())}
 	}
 	return s
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/healthcheck"
+	healthfinding "holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/kafka"
@@ -86,7 +86,7 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 		if err != nil {
 			return err
 		}
-		if v := seen.CanStop(ids); v.Worst() != healthcheck.Warning {
+		if v := seen.CanStop(ids); v.Worst() != healthfinding.Warning {
 			return fmt.Errorf("%v", v.Obstacles)
 		}
 		return nil

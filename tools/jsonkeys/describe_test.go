@@ -49,6 +49,15 @@ func hasOwnEncoding(t types.Type) bool {
 	return method != nil
 }
 
+// entryOf returns the type `entry` that a list's MarshalJSON declares for its elements, or nil if there is none.
+func entryOf(t types.Type) types.Object {
+	method, _, _ := types.LookupFieldOrMethod(t, true, nil, "MarshalJSON")
+	if f, ok := method.(*types.Func); ok && f.Scope() != nil {
+		return f.Scope().Lookup("entry")
+	}
+	return nil
+}
+
 // describeObject returns the keys of a struct with their types, without any Go name.
 func (p *program) describeObject(t *types.Struct) string {
 	var members []string
@@ -63,6 +72,9 @@ func (p *program) describeObject(t *types.Struct) string {
 func (p *program) describeType(t types.Type) string {
 	if hasOwnEncoding(t) {
 		return "text"
+	}
+	if entry := entryOf(t); entry != nil {
+		return "[]" + p.describeType(entry.Type())
 	}
 	switch underlying := t.Underlying().(type) {
 	case *types.Basic:

@@ -36,6 +36,6 @@
 //	uses_test.go       functions that nothing calls
 //	named_test.go      tests that documents name, and those that guard docs/internals/rules.md
 //	deviations_test.go differences from Apache Kafka, listed at the code
-//	health_test.go     docs/reference/health.md has what cluster health says
+//	health_test.go     docs/reference/findings.md has what cluster health says
 //	selftest_test.go   the planted sources
 package lint

@@ -218,7 +218,7 @@ var plants = map[string]planted{
 	"benchmarks only":               {checkNamedTests, "docs/a.md", "go test -run - -bench X ./internal/log", ""},
 	"rule without a test":           {checkRulesPage, "docs/internals/rules.md", "# Rules\n\n1. **Be kind.** It helps.\n", "rule 1 names no test"},
 	"rule with half a name":         {checkRulesPage, "docs/internals/rules.md", "1. **Be kind.**\n   `go test -run TestKind ./internal/log`", "has the name TestKind"},
-	"health that nobody reports":    {checkHealthLines, healthPage, "| `the moon ... is full` | wait |", "no message says"},
+	"health that nobody reports":    {checkHealthLines, healthPage, "| `moon` | warning | `the moon ... is full` | night | wait |", "no message says"},
 	"deviations in a sentence":      {checkDeviations, "internal/api/00_a.go", "// Deviations from Apache Kafka: it is faster.\nvar a int", "are a list"},
 	"difference without a list":     {checkDeviations, goldenCases, `var differences = []difference{{"44_alter", "", "Error", "why"}}`, "44_*.go has no list"},
 	"file that no format describes": {checkFormats, "internal/datadir/a.go", `const newName = "holdfast.new"`, "holdfast.new is in no file of docs/internals/format"},

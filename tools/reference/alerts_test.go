@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"holdfast/internal/cluster/finding"
 )
 
 const (
@@ -35,6 +37,16 @@ func TestAlerts_NameMetricsThatExist(t *testing.T) {
 			if name != "up" && served[name] == nil {
 				t.Errorf("%s: no broker serves %s", expression, name)
 			}
+		}
+	}
+}
+
+// A finding that names a missing rule would raise no alert at all.
+func TestAlerts_CoverEveryFindingOfABroker(t *testing.T) {
+	rules := found(`- alert: (\w+)`, read(t, alertRules))
+	for k := range finding.Kinds {
+		if k.Alert != "" && !slices.Contains(rules, k.Alert) {
+			t.Errorf("%s names %s, which %s lacks", k, k.Alert, alertRules)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Command reference generates the pages of docs/reference that list settings, commands, metrics and API versions.
+// Command reference generates the pages of docs/reference that list settings, commands, metrics, findings and API versions.
 // `make gen` runs it in the root of the repository.
 //
 // The pages also pin the product's public interface. If a setting, flag, metric or API version is added or removed,

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
@@ -68,6 +69,7 @@ func writeMetrics(p *page) error {
 func oneOfEverything() admin.View {
 	return admin.View{
 		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true, Tier: &archivecall.TieredPartition{}}},
+		Checks:       []finding.Finding{finding.InvalidSetting.New("retention.ms")},
 		Requests:     []admin.Requests{{API: "Produce"}},
 		Certificates: []admin.Certificate{{Listener: "SSL"}},
 		Members:      []report.Member{{ID: 2}},

@@ -11,13 +11,13 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 )
 
@@ -43,10 +43,10 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	if err != nil {
 		return err
 	}
-	findings := append([]archivestatus.Finding{}, archivestatus.Findings(s)...)
+	findings := append([]finding.Finding{}, archivestatus.Findings(s)...)
 	err = r.Show(struct {
 		archivecall.Status
-		Troubles []archivestatus.Finding `json:"troubles"`
+		Troubles []finding.Finding `json:"troubles"`
 	}{s, findings}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
 		writeTier(p, s, wide)
@@ -55,15 +55,15 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 			writeProblem(p, t)
 		}
 	})
-	if trouble.HasProblem(findings) {
+	if finding.AnyUnhealthy(findings) {
 		return display.CmpOr(err, command.Exit(command.ExitBad))
 	}
 	return err
 }
 
-func writeProblem(p *page, t archivestatus.Finding) {
-	label := string(t.Severity)
-	if t.Severity == trouble.Passing {
+func writeProblem(p *page, t finding.Finding) {
+	label := t.Severity.String()
+	if t.Severity == finding.Passing {
 		label = "note"
 	}
 	if p.Line("%s: %s.", label, t.Text); t.Fix != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -106,7 +107,7 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.NonMembers)),
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
-			if over || seen.Foreign || v.Worst() == healthcheck.Warning {
+			if over || seen.Foreign || v.Worst() == finding.Warning {
 				return q.report(v)
 			}
 		}
@@ -120,13 +121,13 @@ func (q stopCheck) report(v healthcheck.StopResult) error {
 	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {
-	case healthcheck.Warning:
+	case finding.Warning:
 		out.CanStop, out.Answer, out.Headroom, out.Tightest, status = true, "yes", &v.Headroom, v.Tightest, nil
-	case healthcheck.Unknown:
+	case finding.Unknown:
 		out.Answer, status = "unknown", command.Exit(command.ExitUnknown)
 	}
 	for _, o := range v.Obstacles {
-		if o.Severity == healthcheck.Warning {
+		if o.Severity == finding.Warning {
 			out.Warnings = append(out.Warnings, stopObstacle{o.Text, o.Advice})
 		} else {
 			out.Obstacles = append(out.Obstacles, stopObstacle{o.Text, o.Advice})

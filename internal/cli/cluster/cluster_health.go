@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
@@ -54,8 +55,9 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 			}
 			err := a.checkWithin(cmd, wait, a.clusterHealth)
 			if hanging, is := errors.AsType[*connect.HangingError](err); is {
-				h := health.Health{Reasons: hanging.Reasons, Summary: hanging.Reasons,
-					Warnings: []string{"the rest of the cluster was not seen: name another broker with -b"}}
+				var h health.Health
+				h.SetFindings(hanging.Health)
+				h.Warn(finding.NotChecked, "the rest of the cluster was not seen: name another broker with -b")
 				return cmp.Or(a.printHealth(h), command.Exit(command.ExitBad))
 			}
 			return err
@@ -76,7 +78,7 @@ func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Dur
 			return err
 		}
 		if err == nil && (h.Healthy || a.Streams.Clock.Since(began) >= wait) {
-			h.Warnings = append(h.Warnings, a.levelWarning(ctx, adm)...)
+			a.warnOfUpgrade(ctx, adm, &h)
 			if err := a.printHealth(h); err != nil {
 				return err
 			}

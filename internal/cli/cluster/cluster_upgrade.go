@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 )
 
@@ -92,8 +93,8 @@ func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
 	}
 	for _, b := range s.Brokers {
 		for _, c := range b.Checks {
-			if c.Cause == healthcheck.SlowBeforeUpgrade {
-				a.Talk("%s.", c.Reason)
+			if c.Kind == finding.SlowBeforeUpgrade {
+				a.Talk("%s.", c.Text)
 			}
 		}
 	}

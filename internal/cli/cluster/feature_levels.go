@@ -10,8 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/health"
 )
 
 // levelFeature is the name under which brokers report their metadata feature level in Kafka's feature API.
@@ -95,15 +97,13 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	return nil, nil
 }
 
-// levelWarning returns the warnings of `cluster health` about an upgrade that is not finalised, and about defaults
-// that differ between the brokers' config files. It returns nil if neither applies, or if the feature levels cannot
-// be fetched.
-func (a *app) levelWarning(ctx context.Context, adm *kadm.Client) []string {
-	l, err := a.featureLevels(ctx, adm)
-	if err != nil {
-		return nil
+// warnOfUpgrade adds the warnings of `cluster health` about an upgrade that is not finalised, and about defaults
+// that differ between the brokers' config files. It adds none if the feature levels cannot be fetched.
+func (a *app) warnOfUpgrade(ctx context.Context, adm *kadm.Client, h *health.Health) {
+	if l, err := a.featureLevels(ctx, adm); err == nil {
+		h.Warn(finding.DefaultsDiffer, a.fileDifferences(ctx, adm, l)...)
+		h.Warn(finding.UpgradeUnfinished, a.unfinishedUpgrade(ctx, adm, l)...)
 	}
-	return append(a.fileDifferences(ctx, adm, l), a.unfinishedUpgrade(ctx, adm, l)...)
 }
 
 func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l featureLevels) []string {

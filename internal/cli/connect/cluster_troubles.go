@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -66,7 +67,7 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	}
 	seen := asks.Members(ctx, adm, m, silent)
 	h := seen.Health()
-	list := h.Of(healthcheck.Problem)
+	list := h.Of(finding.Problem, finding.NotReady)
 	if more := len(list) - troublesShown; more > 0 {
 		list = append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.Called()))
 	}
@@ -153,11 +154,12 @@ func (a *App) startingBrokers(ctx context.Context, brokers []string) []string {
 	var all []string
 	statuses, _ := ops.BrokerStatuses(ctx, list)
 	for _, i := range slices.Backward(slices.Sorted(maps.Keys(statuses))) {
-		for _, c := range statuses[i].Checks {
-			if !c.OK {
-				all = append(all, fmt.Sprintf("broker %d is not ready: %s", statuses[i].Broker, display.Clean(c.Reason)))
-			} else if c.Cause == healthcheck.ConnectionLimit {
-				all = append(all, fmt.Sprintf("broker %d, %s: %s", statuses[i].Broker, display.Clean(c.Name), display.Clean(c.Reason)))
+		status := statuses[i]
+		for _, c := range status.Findings() {
+			if c.Severity == finding.NotReady {
+				all = append(all, fmt.Sprintf("broker %d is not ready: %s", status.Broker, display.Clean(c.Text)))
+			} else if c.Kind == finding.ConnectionLimit {
+				all = append(all, fmt.Sprintf("broker %d, %s: %s", status.Broker, display.Clean(c.Kind.Check), display.Clean(c.Text)))
 			}
 		}
 	}

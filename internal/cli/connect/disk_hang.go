@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
@@ -17,11 +18,11 @@ import (
 
 // HangingError means that the bootstrap brokers close client connections because their disks hang.
 type HangingError struct {
-	Reasons []string // the problems, worded as in `cluster health`
+	Health healthcheck.Health // Health covers only those brokers.
 }
 
 // Error implements error.
-func (e *HangingError) Error() string { return strings.Join(e.Reasons, "\n") }
+func (e *HangingError) Error() string { return strings.Join(e.Health.Reasons(), "\n") }
 
 // explainHang checks whether a hanging disk is why the bootstrap brokers closed the connection. It fetches each
 // broker's own status, which needs no metadata. It returns nil if no disk hangs.
@@ -33,13 +34,12 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	defer cancel()
 	var seen healthcheck.Cluster
 	for _, seed := range cl.SeedBrokers() {
-		if s, err := report.StatusRoute.Read(ctx, a.At(seed)); err == nil && ops.BrokerOfStatus(s).Has(healthcheck.DiskHangs) {
+		if s, err := report.StatusRoute.Read(ctx, a.At(seed)); err == nil && ops.BrokerOfStatus(s).Has(finding.DiskHangs) {
 			seen.Brokers = append(seen.Brokers, ops.BrokerOfStatus(s))
 		}
 	}
 	if len(seen.Brokers) == 0 {
 		return nil
 	}
-	h := seen.Health()
-	return failure.WithFix(&HangingError{h.Of(healthcheck.Problem)}, "Name another broker with -b.")
+	return failure.WithFix(&HangingError{seen.Health()}, "Name another broker with -b.")
 }

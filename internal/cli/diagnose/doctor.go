@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops/doctor"
 )
@@ -63,9 +64,8 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	if err != nil {
 		return err
 	}
-	doctor.AddReaders(ctx, a.Conn, &facts)
 	r := risk.Assess(facts)
-	r.ThreeDisks = risk.ChanceOfThree(facts)
+	r.ThreeDisks, r.All = risk.ChanceOfThree(facts), r.AllFindings()
 	if len(topics) == 0 {
 		if r.Replacement, err = doctor.SlowestReplacement(ctx, a.Conn, facts); err != nil {
 			r.NoEstimate = err.Error()
@@ -73,7 +73,7 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	}
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
 		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks, "slowest_replacement": r.Replacement,
-		"replacement_unknown": r.NoEstimate}}
+		"replacement_unknown": r.NoEstimate, "all_findings": r.All}}
 	for i := range r.Topics {
 		rows = append(rows, &r.Topics[i])
 	}
@@ -84,9 +84,9 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	switch {
 	case err != nil:
 		return err
-	case r.Level > risk.Unknown:
+	case r.Level > finding.Unknown:
 		return command.Exit(command.ExitBad)
-	case r.Level == risk.Unknown:
+	case r.Level == finding.Unknown:
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil

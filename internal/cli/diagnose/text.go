@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
@@ -140,18 +141,18 @@ func writeFinding(out *strings.Builder, f risk.SharedFinding, whole bool) {
 	case len(f.Topics) == 1:
 		about = "topic " + f.Topics[0]
 	}
-	heading := strings.ToUpper(f.Level.String())
-	if f.Level == risk.Safe {
+	heading := strings.ToUpper(f.Severity.String())
+	if f.Severity == finding.Passing {
 		heading = "ADVICE"
 	}
-	fmt.Fprintf(out, "\n%s: %s\n  what: %s\n  why:  %s\n", heading, about, f.What, f.Why)
+	fmt.Fprintf(out, "\n%s: %s\n  what: %s\n  why:  %s\n", heading, about, f.Text, f.Why)
 	label := "  fix:  "
 	say := func(line string) {
 		out.WriteString(label + line + "\n")
 		label = "        "
 	}
-	if f.Advice != "" {
-		say(f.Advice)
+	if f.Fix != "" {
+		say(f.Fix)
 	}
 	fixes := slices.CompactFunc(slices.Clone(f.Fixes), slices.Equal)
 	for i, commands := range fixes {

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/units"
@@ -49,7 +50,7 @@ func (r *run) check(ctx context.Context, l cutover.Link) error {
 	if err := r.Show(report, func(p *page, wide bool) { writeReport(p, report, wide) }); err != nil {
 		return err
 	}
-	if report.Count(cutover.Problem) > 0 {
+	if report.Count(finding.Problem) > 0 {
 		return command.Exit(command.ExitBad)
 	}
 	return nil
@@ -60,7 +61,7 @@ func writeReport(p *page, report cutover.Report, wide bool) {
 		writeMirrorTopics(p, report.Topics)
 	}
 	for _, f := range report.Findings {
-		head := fmt.Sprintf("%-8s %s: %s", f.Level, f.About, f.Text)
+		head := fmt.Sprintf("%-8s %s: %s", cutover.LevelText(f.Severity), f.Subject, f.Text)
 		switch {
 		case len(f.Names) == 0:
 			p.Line("%s", head)
@@ -73,7 +74,7 @@ func writeReport(p *page, report cutover.Report, wide bool) {
 			p.Line("%8s %s.", "", f.Fix)
 		}
 	}
-	p.Line("%s, %s.", units.Plural(report.Count(cutover.Problem), "problem"), units.Plural(report.Count(cutover.Warning), "warning"))
+	p.Line("%s, %s.", units.Plural(report.Count(finding.Problem), "problem"), units.Plural(report.Count(finding.Warning), "warning"))
 }
 
 func (r *run) printAccess(ctx context.Context, l cutover.Link) error {

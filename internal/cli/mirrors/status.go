@@ -10,13 +10,13 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 )
@@ -76,7 +76,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	all.Failback = map[string]cutover.FailbackWindow{}
 	for _, s := range told.Links {
 		l := mirrorstatus.Summarize(s)
-		if trouble.HasProblem(l.Problems) {
+		if finding.AnyUnhealthy(l.Problems) {
 			verdict = command.Exit(command.ExitBad)
 		}
 		all.Links = append(all.Links, l)
@@ -155,7 +155,7 @@ func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {
 		p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
 	for _, t := range l.Problems {
-		if t.Severity == trouble.Passing { // A transient problem is shown without its fix, which applies only if it persists.
+		if t.Severity == finding.Passing { // A transient problem is shown without its fix, which applies only if it persists.
 			p.Line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/dropadvice"
@@ -64,7 +65,7 @@ func description(p dropadvice.Producer) string {
 		label := "Risk:"
 		if i < len(p.Evidence) {
 			label = "Evidence:"
-		} else if t.Cause == dropadvice.Throttled {
+		} else if t.Kind == finding.Throttled {
 			label = "Throttled:"
 		}
 		say(label, t.Text)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 )
 
@@ -12,13 +13,13 @@ import (
 func TestHealth_CountsOnlyReplicasThatStore(t *testing.T) {
 	for name, harm := range map[string]func(*healthcheck.Broker, *healthcheck.Partition){
 		"full": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
-			b.Checks = []healthcheck.Check{{Cause: healthcheck.DiskFull}}
+			b.Checks = []finding.Finding{finding.DiskFull.New("")}
 		},
 		"failed": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
-			b.Checks = []healthcheck.Check{{Name: "storage"}}
+			b.Checks = []finding.Finding{finding.StorageFailed.New("")}
 		},
 		"hangs": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
-			b.Checks = []healthcheck.Check{healthcheck.HangingDisk("/d", 0)}
+			b.Checks = []finding.Finding{healthcheck.HangingDisk("/d", 0)}
 		},
 		"frozen": func(b *healthcheck.Broker, _ *healthcheck.Partition) {
 			b.Silent, b.Listens = healthcheck.ErrNoAnswer, true

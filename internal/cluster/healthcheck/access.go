@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -27,8 +28,9 @@ func (h *Health) accessSettings(brokers []Broker) {
 			groups = append(groups, "on broker "+joined(ids, " and "))
 		}
 		if slices.Sort(groups); len(groups) > 1 {
-			h.add(Warning, "access settings: the brokers' files differ in %s: one value %s. What a client may do depends on the "+
-				"broker that it asks", key, strings.Join(groups, ", another "))
+			h.add(finding.AccessSettingsDiffer,
+				"access settings: the brokers' files differ in %s: one value %s. What a client may do depends on the "+
+					"broker that it asks", key, strings.Join(groups, ", another "))
 		}
 	}
 }

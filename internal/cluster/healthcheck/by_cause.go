@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -30,21 +31,22 @@ type brokerCheck struct {
 }
 
 // addOfCheck adds the message about one of a broker's checks.
-func (h *Health) addOfCheck(severity Severity, b Broker, c Check) {
-	text := c.Name + ": " + c.Reason
+func (h *Health) addOfCheck(b Broker, c finding.Finding) {
+	text := c.Kind.Check + ": " + c.Text
 	message := b.name() + ", " + text
-	h.add(severity, "%s", message)
+	c.Text = message
+	h.Findings = append(h.Findings, c)
 	if !b.OnlyController {
 		put(&h.causes.checks, message, brokerCheck{b.ID, text})
 	}
-	if _, noted := h.causes.outages[b.ID]; !noted && severity == Problem && AvailabilityOf([]Check{c}) == Unwritable {
+	if _, noted := h.causes.outages[b.ID]; !noted && AvailabilityOf([]finding.Finding{c}) == Unwritable {
 		put(&h.causes.outages, b.ID, message)
 	}
 }
 
 // noteOutage takes the first of the messages about a broker's reachability as the cause of its outage.
-func (h *Health) noteOutage(b Broker, reasons []Reason) {
-	if b.isUnavailable() && len(reasons) > 0 && reasons[0].Severity != Warning {
+func (h *Health) noteOutage(b Broker, reasons []finding.Finding) {
+	if b.isUnavailable() && len(reasons) > 0 && reasons[0].Severity != finding.Warning {
 		put(&h.causes.outages, b.ID, reasons[0].Text)
 	}
 }
@@ -98,7 +100,7 @@ func (h *Health) ByCause() []Line {
 }
 
 // WarningsByCause returns the warnings, with one line for all brokers that report the same text.
-func (h *Health) WarningsByCause() []Line { return h.mergeBrokers(h.Of(Warning), nil) }
+func (h *Health) WarningsByCause() []Line { return h.mergeBrokers(h.Of(finding.Warning), nil) }
 
 // mergeBrokers turns messages into lines, and merges the messages that differ only in the broker that reports them.
 func (h *Health) mergeBrokers(messages []string, effects map[string][]string) (lines []Line) {

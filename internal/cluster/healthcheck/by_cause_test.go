@@ -4,12 +4,13 @@ import (
 	"reflect"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
 
 func TestByCause_AnOutageTakesOneLine_AndIsNotBlamedForOtherProblems(t *testing.T) {
-	checks := []healthcheck.Check{{Name: "scrub", OK: true, Reason: "late"}}
+	checks := []finding.Finding{finding.ScrubLate.New("late")}
 	c := healthcheck.Cluster{Brokers: []healthcheck.Broker{{ID: 1, Checks: checks}, {ID: 2, Checks: checks},
 		{ID: 3, Address: "b:3", Fenced: true}}}
 	alone := part(kafka.NoBroker, 3)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
@@ -13,8 +14,7 @@ import (
 
 // FewerReplicas warns about partitions that have fewer replicas than they had before the cluster was recovered from
 // a surviving data directory.
-func FewerReplicas(image *meta.Image) Check {
-	c := Check{Name: "copies", OK: true}
+func FewerReplicas(image *meta.Image) (c finding.Finding) {
 	short := 0
 	for _, p := range image.Reshaping() {
 		if p.Regrow > len(p.Replicas)-len(p.Adding) {
@@ -22,15 +22,15 @@ func FewerReplicas(image *meta.Image) Check {
 		}
 	}
 	if short > 0 {
-		c.Reason = fmt.Sprintf("%d partitions have fewer replicas than before the cluster was recovered, and get them back as new "+
-			"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says", short)
+		c = finding.FewReplicasAfterRecovery.Newf(
+			"%d partitions have fewer replicas than before the cluster was recovered, and get them back as new "+
+				"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says", short)
 	}
 	return c
 }
 
 // BoundedMinISR warns about topics whose replication factor is below the default min.insync.replicas.
-func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
-	c := Check{Name: "min.insync.replicas", OK: true}
+func BoundedMinISR(settings *config.Broker, image *meta.Image) (c finding.Finding) {
 	byDefault, _ := settings.TopicInForce(nil) // Invalid settings are reported by the Policy check.
 	if !byDefault.MinISRBounded {
 		return c
@@ -47,8 +47,9 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 		}
 	}
 	if len(names) > 0 {
-		c.Reason = fmt.Sprintf("the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
-			"adds a replica", byDefault.MinISR, listNamesOf(names, count),
+		c = finding.MinISRLowered.Newf(
+			"the default is %d, but these topics have fewer replicas, so their number is used instead: %s. `%s` "+
+				"adds a replica", byDefault.MinISR, listNamesOf(names, count),
 			shell.Holdfast("topic alter", names[0]).With("-r", byDefault.MinISR))
 	}
 	return c
@@ -56,8 +57,7 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 
 // BadNames reports the topics that are not served because their names collide with another log's directory. `taken`
 // lists the partitions whose directory holds a different log.
-func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
-	c := Check{Name: "topic names", OK: true, Damage: true}
+func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) (c finding.Finding) {
 	var names []string
 	if image.TopicByName(kafka.MetadataTopic) != nil {
 		names = append(names, kafka.MetadataTopic)
@@ -70,8 +70,9 @@ func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
 	if len(names) > 0 {
 		slices.Sort(names)
 		names = slices.Compact(names)
-		c.Reason = fmt.Sprintf("not served, because the directory with that name contains another log: %s. Delete each (`%s`) "+
-			"and create it again under another name", ListNames(names), shell.Holdfast("topic delete", names[0]))
+		c = finding.TopicNameCollision.Newf(
+			"not served, because the directory with that name contains another log: %s. Delete each (`%s`) "+
+				"and create it again under another name", ListNames(names), shell.Holdfast("topic delete", names[0]))
 	}
 	return c
 }

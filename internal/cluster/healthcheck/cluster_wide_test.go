@@ -5,20 +5,21 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 )
 
 func TestHealth_WhatIsAboutTheClusterIsSaidOnce(t *testing.T) {
 	c := wellOf(3, 3)
 	for i := range c.Brokers {
-		c.Brokers[i].Checks = []healthcheck.Check{{Name: "access rules", OK: true, Reason: "idle"},
-			{Name: "deletion", OK: true, Reason: "paused", Cause: healthcheck.DeletionHeld},
-			{Name: "losses", OK: true, Damage: true, Reason: "open"}}
+		c.Brokers[i].Checks = []finding.Finding{finding.IneffectiveACLs.New("idle"),
+			finding.DeletionHeld.New("paused"),
+			finding.RecordsLost.New("open")}
 	}
-	c.Brokers[2].Checks[1] = healthcheck.Check{Name: "deletion", OK: true, Reason: "its file is new"}
-	want := []healthcheck.Reason{{healthcheck.Warning, "access rules: idle"}, {healthcheck.Warning, "deletion: paused"},
-		{healthcheck.Problem, "losses: open"}, {healthcheck.Warning, "broker 3, deletion: its file is new"}}
-	if got := c.Health().Reasons; !slices.Equal(got, want) {
+	c.Brokers[2].Checks[1] = finding.DeletionPaused.New("its file is new")
+	want := []line{{finding.Warning, "access rules: idle"}, {finding.Warning, "deletion: paused"},
+		{finding.Problem, "losses: open"}, {finding.Warning, "broker 3, deletion: its file is new"}}
+	if got := linesOf(c.Health()); !slices.Equal(got, want) {
 		t.Errorf("%v", got)
 	}
 }

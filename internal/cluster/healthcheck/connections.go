@@ -1,6 +1,10 @@
 package healthcheck
 
-import "fmt"
+import (
+	"fmt"
+
+	"holdfast/internal/cluster/finding"
+)
 
 // connectionsWarnPercent is how much of a connection limit must be in use for a warning.
 const connectionsWarnPercent = 80
@@ -26,42 +30,45 @@ func (u *ConnectionUse) AddAddress(count, limit int) {
 // Connections returns a problem if the broker refuses all new clients, and a warning if the broker is near a limit
 // or refuses only one address. The check names no client, because /readyz shows it without a login. The broker
 // stays ready, because it still replicates and serves the clients that it has.
-func Connections(u ConnectionUse) Check {
+func Connections(u ConnectionUse) (c finding.Finding) {
 	const advice = ". `holdfast cluster connections` shows which clients hold them"
 	isNear := func(count, limit int) bool { return int64(count)*100 >= int64(limit)*connectionsWarnPercent }
-	c, limit := Check{Name: "connections", OK: true}, fmt.Sprintf("max.connections is %d", u.Limit)
+	limit := fmt.Sprintf("max.connections is %d", u.Limit)
 	if u.LimitedByFiles {
 		limit = fmt.Sprintf("the limit of open files (ulimit -n) allows %d", u.Limit)
 	}
 	switch {
 	case u.Open >= u.Limit:
-		c.Damage, c.Cause = true, ConnectionLimit
-		c.Reason = fmt.Sprintf("new clients are refused: %d connections are open, and %s. Replication and connected clients go on",
+		c = finding.ConnectionLimit.Newf(
+			"new clients are refused: %d connections are open, and %s. Replication and connected clients go on",
 			u.Open, limit)
 	case u.OfOneAddress >= u.AddressLimit:
-		c.Reason = fmt.Sprintf("new clients from one address are refused: it has %d connections, and max.connections.per.ip is %d",
+		c = finding.ManyConnections.Newf(
+			"new clients from one address are refused: it has %d connections, and max.connections.per.ip is %d",
 			u.OfOneAddress, u.AddressLimit)
 	case isNear(u.Open, u.Limit):
-		c.Reason = fmt.Sprintf("%d connections are open, and %s. At the limit, new clients are refused", u.Open, limit)
+		c = finding.ManyConnections.Newf("%d connections are open, and %s. At the limit, new clients are refused", u.Open, limit)
 	case isNear(u.OfOneAddress, u.AddressLimit):
-		c.Reason = fmt.Sprintf("one address has %d connections, and max.connections.per.ip is %d. At the limit, its new clients "+
+		c = finding.ManyConnections.Newf("one address has %d connections, and max.connections.per.ip is %d. At the limit, its new clients "+
 			"are refused", u.OfOneAddress, u.AddressLimit)
 	default:
 		return c
 	}
-	c.Reason += advice
+	c.Text += advice
 	return c
 }
 
 // relayed adds the problem of a running broker that was reached only through another broker.
 func (h *Health) relayed(b Broker) {
 	switch {
-	case b.Has(ConnectionLimit), b.Has(NotServing): // The broker's own check explains why it refuses clients.
+	case b.Has(finding.ConnectionLimit), b.Has(finding.NotServing): // The broker's own check explains why it refuses clients.
 	case b.Listens:
-		h.add(Problem, "broker %d (%s) answers the other brokers, but not this client. Check max.connections.per.ip, the quota "+
-			"connection_creation_rate, and any proxy in front of the broker", b.ID, b.Address)
+		h.add(finding.ClientRefused,
+			"broker %d (%s) answers the other brokers, but not this client. Check max.connections.per.ip, the quota "+
+				"connection_creation_rate, and any proxy in front of the broker", b.ID, b.Address)
 	default:
-		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. The broker is running: check its "+
-			"advertised.listeners and the firewall", b.ID, b.Address)
+		h.add(finding.AddressUnreachable,
+			"broker %d tells clients to connect to %s, but nothing answers there. The broker is running: check its "+
+				"advertised.listeners and the firewall", b.ID, b.Address)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 )
 
@@ -24,7 +25,8 @@ func TestConnections_WarnBeforeTheLimitAndNameIt(t *testing.T) {
 		{use{Open: 90, Limit: 100, OfOneAddress: 10, AddressLimit: 10}, false, "new clients from one address are refused"},
 	} {
 		got := healthcheck.Connections(c.use)
-		if !got.OK || got.Damage != c.isProblem || !strings.Contains(got.Reason, c.want) || (got.Reason == "") != (c.want == "") {
+		if got.Severity == finding.NotReady || got.Severity.IsUnhealthy() != c.isProblem || !strings.Contains(got.Text, c.want) ||
+			(got.Text == "") != (c.want == "") {
 			t.Errorf("%+v: got %+v, want %q", c.use, got, c.want)
 		}
 	}
@@ -34,14 +36,14 @@ func TestConnections_WarnBeforeTheLimitAndNameIt(t *testing.T) {
 func TestHealth_ARelayedBrokerIsNotAbsent(t *testing.T) {
 	atLimit := healthcheck.Connections(healthcheck.ConnectionUse{Open: 5, Limit: 5})
 	for want, b := range map[string]healthcheck.Broker{
-		"broker 2, connections: new clients are refused": {Listens: true, Checks: []healthcheck.Check{atLimit}},
+		"broker 2, connections: new clients are refused": {Listens: true, Checks: []finding.Finding{atLimit}},
 		"answers the other brokers, but not this client": {Listens: true},
 		"The broker is running: check its advertised":    {},
 	} {
 		b.ID, b.Address, b.Relayed = 2, "b:2", true
 		c := healthcheck.Cluster{Brokers: []healthcheck.Broker{b}, Partitions: numbered(part(1, 1, 2, 3), part(2, 1, 2, 3))}
 		h := c.Health()
-		if got := h.Of(healthcheck.Problem); len(got) != 1 || !strings.Contains(got[0], want) || h.UnderReplicated+h.Leaderless > 0 {
+		if got := h.Of(finding.Problem); len(got) != 1 || !strings.Contains(got[0], want) || h.UnderReplicated+h.Leaderless > 0 {
 			t.Errorf("got %+v, want %q", h, want)
 		}
 	}

@@ -1,9 +1,9 @@
 package healthcheck
 
 import (
-	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
@@ -14,7 +14,7 @@ import (
 const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
 
 // DeletedReplicas warns about deleted topics with leaderless or under-replicated partitions.
-func DeletedReplicas(image *meta.Image) Check {
+func DeletedReplicas(image *meta.Image) (c finding.Finding) {
 	var names []string
 	leaderless, behind := 0, 0
 	for t, p := range image.Unsettled() {
@@ -30,26 +30,25 @@ func DeletedReplicas(image *meta.Image) Check {
 		}
 		names = append(names, t.PlainName())
 	}
-	c := Check{Name: "deleted topics", OK: true}
 	if len(names) > 0 {
-		c.Reason = fmt.Sprintf("%d of their partitions have no leader, and %d have a replica that is not in sync: %s. %s",
+		c = finding.DeletedTopicsIncomplete.Newf("%d of their partitions have no leader, and %d have a replica that is not in sync: %s. %s",
 			leaderless, behind, ListNames(slices.Compact(names)), deletedAdvice)
 	}
 	return c
 }
 
 // DeletedDamage warns about those of a broker's `damaged` replicas that belong to deleted topics.
-func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) Check {
+func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) (c finding.Finding) {
 	var places []string
 	for _, id := range damaged {
 		if t := image.TopicByID(id.TopicID); t != nil && t.Deleted != nil {
 			places = append(places, kafka.TopicPartition{Topic: t.PlainName(), Partition: id.Partition}.String())
 		}
 	}
-	c := Check{Name: "deleted topics", OK: true}
 	if len(places) > 0 {
 		slices.Sort(places)
-		c.Reason = fmt.Sprintf("these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
+		c = finding.DeletedTopicsIncomplete.Newf(
+			"these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
 			ListNames(slices.Compact(places)), deletedAdvice)
 	}
 	return c

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/lifecycle/slowbroker"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/units"
@@ -36,14 +37,14 @@ func slowPart(d meta.Delays) (what, takes string) {
 
 // DemotedBroker returns the check that a demoted broker reports about itself. `now` holds the broker's current
 // latencies.
-func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
+func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) finding.Finding {
 	what, took := slowPart(d.Delays)
 	why := fmt.Sprintf(": %s took %s, the others %s", what, took, units.Duration(d.Delays.Others))
 	until := fmt.Sprintf("it comes back after %v at normal speed", units.Duration(d.Probation))
 	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
 	if d.Rank == meta.DemotedAsCutOff {
-		return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted, Reason: fmt.Sprintf("broker %d is demoted since %s: most "+
-			"other brokers could not reach it. It comes back when they have reached it for %v", d.Broker, since, d.Probation)}
+		return finding.Demoted.Newf("broker %d is demoted since %s: most "+
+			"other brokers could not reach it. It comes back when they have reached it for %v", d.Broker, since, d.Probation)
 	}
 	if d.Rank == meta.DemotedByHand {
 		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
@@ -52,15 +53,13 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	if d.Delays.Link > d.Delays.Disk {
 		present = fmt.Sprintf("It takes %s now", units.Duration(now.Link))
 	}
-	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
-		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
+	return finding.Demoted.Newf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)
 }
 
 // DemotedWithStaleMetadata returns the check that a demoted broker reports in place of DemotedBroker until its own
 // metadata shows the demotion.
-func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) Check {
-	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
-		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, units.Duration(disk))}
+func DemotedWithStaleMetadata(id kafka.BrokerID, disk time.Duration) finding.Finding {
+	return finding.Demoted.Newf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, units.Duration(disk))
 }
 
 var notDemoted = map[slowbroker.Reason]string{
@@ -76,17 +75,16 @@ var notDemoted = map[slowbroker.Reason]string{
 }
 
 // SlowBroker returns the controller's warning about a broker that is slow or unreachable but not demoted.
-func SlowBroker(f slowbroker.Finding) Check {
+func SlowBroker(f slowbroker.Finding) finding.Finding {
 	what, takes := slowPart(f.Delays)
-	c := Check{Name: "slow broker", OK: true, Cause: Slow, Subject: fmt.Sprint(f.Broker),
-		Reason: fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])}
+	kind, text := finding.Slow, fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])
 	if f.CutOff {
-		c.Reason = fmt.Sprintf("most other brokers cannot reach broker %d. %s", f.Broker, notDemoted[f.Reason])
+		text = fmt.Sprintf("most other brokers cannot reach broker %d. %s", f.Broker, notDemoted[f.Reason])
 	}
 	if f.Reason == slowbroker.NotUpgraded {
-		c.Cause = SlowBeforeUpgrade
+		kind = finding.SlowBeforeUpgrade
 	}
-	return c
+	return kind.New(text).About(fmt.Sprint(f.Broker))
 }
 
 // collectImpaired records the brokers that are demoted or have a hung disk, whose own messages already explain why
@@ -94,7 +92,7 @@ func SlowBroker(f slowbroker.Finding) Check {
 func (h *Health) collectImpaired(brokers []Broker) {
 	for _, b := range brokers {
 		h.demotedLag.Add(b.DemotedLag)
-		if b.Has(Demoted) || b.Has(DiskHangs) {
+		if b.Has(finding.Demoted) || b.Has(finding.DiskHangs) {
 			h.impaired = append(h.impaired, b.ID)
 		}
 	}

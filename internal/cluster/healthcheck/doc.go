@@ -16,10 +16,11 @@
 //
 // # File map
 //
-//	types.go            the input of a health check, and the parts of its result
-//	cause.go            codes for what checks find, and the effect of each
+//	types.go            the input of a health check
+//	availability.go     how a broker's findings affect whether it can be relied on
 //	absent.go           brokers that are in an ISR but currently store nothing
 //	health.go           whether a cluster is healthy
+//	racks.go            outages that affect several brokers of one rack
 //	summary.go          one message for all topics that have the same problem
 //	by_cause.go         one line for each cause, with its effects on partitions
 //	connections.go      connection limits, and brokers that answer only other brokers

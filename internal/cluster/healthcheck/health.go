@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/protocol/kafka"
@@ -14,7 +15,8 @@ import (
 
 // Health is the result of a cluster health check.
 type Health struct {
-	Reasons []Reason
+	// Findings holds one finding for each line of the report. Their texts are complete lines.
+	Findings []finding.Finding
 	// Leaderless, Refusing and UnderReplicated count the partitions that have no leader, that refuse writes, and
 	// that have an out-of-sync replica.
 	Leaderless, Refusing, UnderReplicated int
@@ -26,7 +28,7 @@ type Health struct {
 	absent Absent
 	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
 	// are skipped.
-	reported []Check
+	reported []finding.Finding
 	// impaired lists the brokers that are demoted or have a hung disk.
 	impaired   []kafka.BrokerID
 	demotedLag brokerfacts.DemotedLag
@@ -37,23 +39,24 @@ type Health struct {
 }
 
 // IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
-func (h *Health) IsHealthy() bool {
-	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity != Warning })
-}
+func (h *Health) IsHealthy() bool { return !finding.AnyUnhealthy(h.Findings) }
+
+// Reasons returns the messages that make the cluster unhealthy. The result is never nil.
+func (h *Health) Reasons() []string { return h.Of(finding.Unknown, finding.Problem, finding.NotReady) }
 
 // Of returns the messages that have one of the given severities. The result is never nil.
-func (h *Health) Of(severities ...Severity) []string {
+func (h *Health) Of(severities ...finding.Severity) []string {
 	list := []string{}
-	for _, r := range h.Reasons {
-		if slices.Contains(severities, r.Severity) {
-			list = append(list, r.Text)
+	for _, f := range h.Findings {
+		if slices.Contains(severities, f.Severity) {
+			list = append(list, f.Text)
 		}
 	}
 	return list
 }
 
-func (h *Health) add(s Severity, format string, args ...any) {
-	h.Reasons = append(h.Reasons, Reason{s, fmt.Sprintf(format, args...)})
+func (h *Health) add(kind *finding.Kind, format string, args ...any) {
+	h.Findings = append(h.Findings, kind.Newf(format, args...))
 }
 
 // Evaluate runs the complete health check. The cluster is healthy if nothing is wrong, nothing is unknown, and any
@@ -61,11 +64,11 @@ func (h *Health) add(s Severity, format string, args ...any) {
 func (c *Cluster) Evaluate() Health {
 	h := c.Health()
 	for _, text := range c.Unanswered {
-		h.add(Unknown, "%s", text)
+		h.add(finding.NotChecked, "%s", text)
 	}
 	switch {
 	case c.Foreign:
-		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
+		h.add(finding.ForeignBrokers, "these brokers are not Holdfast's: only their partitions were checked")
 	// Check whether each broker may be stopped only in a healthy cluster. Otherwise the results would just repeat
 	// the known problems.
 	case h.IsHealthy():
@@ -81,7 +84,7 @@ func (h *Health) checkStoppable(c *Cluster) {
 	for _, b := range c.Brokers {
 		for _, reason := range sure.CanReplace(b.ID).Reasons {
 			if !seen[reason] {
-				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
+				h.add(finding.NotStoppable, "%s may not be stopped yet: %s", b.name(), reason)
 			}
 			seen[reason] = true
 		}
@@ -92,6 +95,7 @@ func (h *Health) checkStoppable(c *Cluster) {
 func (c *Cluster) Health() (h Health) {
 	h.absent = AbsentOf(c.Brokers)
 	h.collectImpaired(c.Brokers)
+	h.racks(c.Brokers)
 	for _, b := range c.Brokers {
 		h.broker(b, c)
 	}
@@ -118,67 +122,79 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	if b.isUnavailable() { // For an available broker, the line about the broken link has the evidence.
 		stale = all.staleLinkTo(b.ID)
 	}
-	before := len(h.Reasons)
+	before := len(h.Findings)
 	switch {
-	case b.Has(DiskHangs): // The broker's own check explains why it is fenced.
+	case b.Has(finding.DiskHangs): // The broker's own check explains why it is fenced.
 	// This founding member has never registered, and the controller reports that it waits for it.
 	case b.Fenced && b.Address == "":
 	case stale.HasStaleDNS():
-		h.add(Problem, "%s is running, but broker %d cannot connect to it: %s", b.name(), stale.From, stale.Advice())
+		h.add(finding.StaleDNS, "%s is running, but broker %d cannot connect to it: %s", b.name(), stale.From, stale.Advice())
 	case b.Fenced && b.Unlisted:
-		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
+		kind := finding.BrokerDown
+		if b.OnlyController {
+			kind = finding.ControllerDown
+		}
+		h.add(kind, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
 	case b.Fenced && b.Listens:
-		h.add(Problem, "broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
-			"Read its log before you replace its disk", b.ID, b.Address)
+		h.add(finding.BrokerFenced,
+			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
+				"Read its log before you replace its disk", b.ID, b.Address)
 	case b.Fenced, gone && b.UnadvertisedAddress == "":
-		h.add(Problem, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
+		h.add(finding.BrokerDown, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
 	case gone:
-		h.add(Problem, "broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
-			"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
+		h.add(finding.AddressUnreachable,
+			"broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
+				"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
 	case b.Relayed:
 		h.relayed(b)
 	case b.Impostor != "":
-		h.add(Problem, "broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
-			"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
+		h.add(finding.AddressTaken,
+			"broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
+				"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
 	case errors.Is(b.Silent, ErrNoAnswer) && !b.Unlisted:
-		h.add(Problem, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID, b.Address)
+		h.add(finding.BrokerUnresponsive, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID,
+			b.Address)
 	case b.Silent != nil && b.Older:
-		h.add(Warning, "the state of %s is unknown: %s", b.name(), b.Silent)
+		h.add(finding.OlderBrokerUnchecked, "the state of %s is unknown: %s", b.name(), b.Silent)
 	case b.Silent != nil:
-		h.add(Unknown, "%s has not reported its state: %s", b.name(), b.Silent)
+		h.add(finding.NotChecked, "%s has not reported its state: %s", b.name(), b.Silent)
 	}
-	h.noteOutage(b, h.Reasons[before:])
+	h.noteOutage(b, h.Findings[before:])
 	if b.LacksListener {
-		h.add(Problem, "broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
-			"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
+		h.add(finding.ListenerMissing,
+			"broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
+				"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
 	}
 	for _, c := range b.Checks {
-		severity := Warning
-		if !c.OK || c.Damage {
-			severity = Problem
-		}
-		switch {
-		case severity == Warning && c.Reason == "", h.repeats(c):
-		case c.Cause == Demoted:
-			h.add(severity, "%s; %s", c.Reason, describeDemotedLag(h.demotedLag))
-		// The controller reports these about another broker, so the reporter's name is omitted.
-		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks:
-			h.add(severity, "%s", c.Reason)
-		case c.isClusterWide():
-			h.addOnce(severity, c)
-		default:
-			h.addOfCheck(severity, b, c)
-		}
-		if c.Subject != "" {
-			h.reported = append(h.reported, c)
-		}
+		h.check(b, c)
 	}
 }
 
-// repeats reports whether a check with the same cause and subject was already reported, typically by another
+// check adds a finding that a broker reports.
+func (h *Health) check(b Broker, c finding.Finding) {
+	switch {
+	case h.repeats(c):
+	case c.Kind == finding.Demoted:
+		h.add(c.Kind, "%s; %s", c.Text, describeDemotedLag(h.demotedLag))
+	// The controller reports these about another broker, so the reporter's name is omitted.
+	case c.Kind == finding.Slow, c.Kind == finding.SlowBeforeUpgrade, c.Kind == finding.HoldsWeakAcks:
+		h.Findings = append(h.Findings, c)
+	case c.Kind.IsClusterWide:
+		h.addOnce(c)
+	default:
+		h.addOfCheck(b, c)
+	}
+	if c.Subject != "" {
+		h.reported = append(h.reported, c)
+	}
+}
+
+// repeats reports whether a check with the same kind and subject was already reported, typically by another
 // broker.
-func (h *Health) repeats(c Check) bool {
-	return slices.ContainsFunc(h.reported, func(earlier Check) bool { return earlier.Cause == c.Cause && earlier.Subject == c.Subject })
+func (h *Health) repeats(c finding.Finding) bool {
+	return slices.ContainsFunc(h.reported, func(earlier finding.Finding) bool {
+		return earlier.Kind.Code == c.Kind.Code && earlier.Subject == c.Subject
+	})
 }
 
 // NoController returns a message that names the brokers that know of no active controller, or "" if all know one.
@@ -189,7 +205,7 @@ func NoController(brokers []Broker) string {
 	voters := 0
 	for _, b := range brokers {
 		voters = max(voters, b.Voters)
-		if b.NoController && !b.Has(DiskHangs) { // A broker with a hung disk is ignored, because its view is stale.
+		if b.NoController && !b.Has(finding.DiskHangs) { // A broker with a hung disk is ignored, because its view is stale.
 			without = append(without, b.ID)
 		}
 	}
@@ -214,9 +230,9 @@ func majority(voters int) string {
 
 func (h *Health) controllers(c *Cluster) {
 	if problem := NoController(c.Brokers); problem != "" {
-		h.add(Problem, "%s", problem)
+		h.add(finding.NoController, "%s", problem)
 	} else if c.NoController {
-		h.add(Problem, "no controller is known: %s; topics and leaders cannot change", majority(0))
+		h.add(finding.NoController, "no controller is known: %s; topics and leaders cannot change", majority(0))
 	}
 	if c.Foreign {
 		return
@@ -225,15 +241,16 @@ func (h *Health) controllers(c *Cluster) {
 		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
 		switch {
 		case x.Up && at < 0 && x.Address != "":
-			h.add(Warning, "the state of controller %d is unknown: the brokers run an older version", x.ID)
+			h.add(finding.OlderBrokerUnchecked, "the state of controller %d is unknown: the brokers run an older version", x.ID)
 		case at >= 0 && c.Brokers[at].isUnavailable(): // This member's outage was already reported with the brokers.
 		case x.Stranded:
-			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
-				"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
+			h.add(finding.VoteStranded,
+				"controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
+					"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
 		case x.Address == "" && at < 0:
-			h.add(Problem, "controller %d was removed, and has not handed over its vote yet", x.ID)
+			h.add(finding.NotStoppable, "controller %d was removed, and has not handed over its vote yet", x.ID)
 		case !x.Up:
-			h.add(Problem, "controller %d (%s) is down: the others do not hear from it", x.ID, x.Address)
+			h.add(finding.ControllerDown, "controller %d (%s) is down: the others do not hear from it", x.ID, x.Address)
 		}
 	}
 }
@@ -275,9 +292,9 @@ func (h *Health) topic(partitions []Partition) {
 	}
 	h.Leaderless += len(leaderless)
 	h.Refusing += len(unwritable) + len(suspended)
-	add := func(list []kafka.PartitionIndex, text string) {
+	add := func(kind *finding.Kind, list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
-			h.addOfTopic(partitions[0].Topic, list, text)
+			h.addOfTopic(kind, partitions[0].Topic, list, text)
 			h.blame(text, partitions, list)
 		}
 	}
@@ -288,13 +305,14 @@ func (h *Health) topic(partitions []Partition) {
 	if partitions[0].Topic == kafka.SchemasTopic {
 		stops = ". No new schema can be registered"
 	}
-	add(leaderless, "no leader, writes and reads wait"+stops)
+	add(finding.NoLeader, leaderless, "no leader, writes and reads wait"+stops)
 	for _, why := range slices.Sorted(maps.Keys(refusing)) {
-		add(refusing[why], "writes are refused: "+why+stops)
+		add(finding.UnderMinISR, refusing[why], "writes are refused: "+why+stops)
 	}
-	add(unwritable, "writes are refused: the leader cannot store records"+stops)
-	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")
-	add(behind, "a replica is not in sync; writes go on")
+	add(finding.LeaderUnwritable, unwritable, "writes are refused: the leader cannot store records"+stops)
+	add(finding.LeaderIsolated, suspended,
+		"writes are refused: the leader has no contact with the controller, and another leader may have been elected")
+	add(finding.OutOfSync, behind, "a replica is not in sync; writes go on")
 }
 
 // belowMinISR explains why a partition with the in-sync replicas `inSync` refuses writes, and names the brokers that

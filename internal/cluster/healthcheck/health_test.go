@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
@@ -35,7 +36,7 @@ func TestHealth_Partitions(t *testing.T) {
 	moving.Arriving, short.Arriving = []kafka.BrokerID{3}, []kafka.BrokerID{3}
 	gone := []healthcheck.Broker{{ID: 2, Address: "b:2", Silent: healthcheck.ErrNoAnswer},
 		{ID: 3, Address: "b:3", Silent: healthcheck.ErrNoAnswer}}
-	full := []healthcheck.Broker{{ID: 1, Checks: []healthcheck.Check{{Name: "disk space", Reason: "the broker takes no writes"}}}}
+	full := []healthcheck.Broker{{ID: 1, Checks: []finding.Finding{finding.DiskFull.New("the broker takes no writes")}}}
 	for _, c := range []struct {
 		name                                  string
 		brokers                               []healthcheck.Broker
@@ -63,7 +64,7 @@ func TestHealth_Partitions(t *testing.T) {
 	} {
 		cluster := healthcheck.Cluster{Brokers: c.brokers, Partitions: c.partitions}
 		h := cluster.Health()
-		got := strings.Join(h.Of(healthcheck.Problem)[len(c.brokers):], "; ")
+		got := strings.Join(h.Reasons()[len(c.brokers):], "; ")
 		if got != c.want || h.Leaderless != c.leaderless || h.Refusing != c.refusing || h.UnderReplicated != c.underReplicated {
 			t.Errorf("%s: %q %+v\nwant %+v", c.name, got, h, c)
 		}
@@ -73,45 +74,44 @@ func TestHealth_Partitions(t *testing.T) {
 // A broker's health combines what is observed from outside (fenced, unreachable) with the checks that the broker
 // reports.
 func TestHealth_Brokers(t *testing.T) {
-	const problem, warning = healthcheck.Problem, healthcheck.Warning
-	check := func(c healthcheck.Check) healthcheck.Broker {
-		return healthcheck.Broker{ID: 4, Checks: []healthcheck.Check{c}}
+	const problem, warning = finding.Problem, finding.Warning
+	check := func(c finding.Finding) healthcheck.Broker {
+		return healthcheck.Broker{ID: 4, Checks: []finding.Finding{c}}
 	}
 	for _, c := range []struct {
 		broker healthcheck.Broker
-		want   []healthcheck.Reason
+		want   []line
 	}{
 		{healthcheck.Broker{ID: 4, Fenced: true}, nil},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"},
-			[]healthcheck.Reason{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
-		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []healthcheck.Reason{{problem,
+			[]line{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []line{{problem,
 			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
 				"Read its log before you replace its disk"}}},
-		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer}, []healthcheck.Reason{{problem,
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer}, []line{{problem,
 			"broker 4 (b:4) is down: nothing answers there"}}},
 		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, UnadvertisedAddress: "c:4"},
-			[]healthcheck.Reason{{problem,
+			[]line{{problem,
 				"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
 					"advertised.listeners to an address that clients can reach; if not, it is down"}}},
-		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, Listens: true}, []healthcheck.Reason{{problem,
+		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, Listens: true}, []line{{problem,
 			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
 		{healthcheck.Broker{ID: 4, Silent: errors.New("it has no admin listener"), Listens: true, Older: true},
-			[]healthcheck.Reason{{warning,
+			[]line{{warning,
 				"the state of broker 4 is unknown: it has no admin listener"}}},
-		{check(healthcheck.Check{Name: "x", OK: true}), nil},
-		{check(healthcheck.Check{Name: "disk", Reason: "full"}), []healthcheck.Reason{{problem, "broker 4, disk: full"}}},
-		{check(healthcheck.Check{Name: "logs", OK: true, Reason: "rot"}), []healthcheck.Reason{{warning, "broker 4, logs: rot"}}},
-		{check(healthcheck.Check{Name: "data", OK: true, Damage: true, Reason: "corrupt"}), []healthcheck.Reason{{problem,
+		{check(finding.DiskHangs.New("full")), []line{{finding.NotReady, "broker 4, disk: full"}}},
+		{check(finding.LogsClosed.New("rot").As(finding.Warning)), []line{{warning, "broker 4, logs: rot"}}},
+		{check(finding.CorruptData.New("corrupt")), []line{{problem,
 			"broker 4, data: corrupt"}}},
 		{healthcheck.Broker{ID: 4, NoController: true, Voters: 3},
-			[]healthcheck.Reason{{problem, "broker 4 knows of no controller: 2 of the 3 " +
+			[]line{{problem, "broker 4 knows of no controller: 2 of the 3 " +
 				"voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`); " +
 				"topics and leaders " +
 				"cannot change"}}},
 	} {
 		cluster := healthcheck.Cluster{Brokers: []healthcheck.Broker{c.broker}}
-		if h := cluster.Health(); !slices.Equal(h.Reasons, c.want) {
-			t.Errorf("%+v:\n%+v, want\n%+v", c.broker, h.Reasons, c.want)
+		if h := cluster.Health(); !slices.Equal(linesOf(h), c.want) {
+			t.Errorf("%+v:\n%+v, want\n%+v", c.broker, linesOf(h), c.want)
 		}
 	}
 }
@@ -120,13 +120,25 @@ func TestHealth_Brokers(t *testing.T) {
 func TestHealth_Controllers(t *testing.T) {
 	cluster := healthcheck.Cluster{NoController: true, Brokers: []healthcheck.Broker{{ID: 1, Fenced: true}, {ID: 2}},
 		Controllers: []healthcheck.Controller{{ID: 1}, {ID: 2, Address: "c:2", Up: true}, {ID: 3, Address: "c:3"}, {ID: 4, Stranded: true}}}
-	want := []healthcheck.Reason{
-		{healthcheck.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
-		{healthcheck.Problem, "controller 3 (c:3) is down: the others do not hear from it"},
-		{healthcheck.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
+	want := []line{
+		{finding.Problem, "no controller is known: a majority of the voters is needed; topics and leaders cannot change"},
+		{finding.Problem, "controller 3 (c:3) is down: the others do not hear from it"},
+		{finding.Warning, "controller 4 was removed, but keeps its vote until another member can take it or `holdfast cluster " +
 			"controllers --set` names the voters. Until then, stopping another voter stops writes and commits"},
 	}
-	if h := cluster.Health(); !slices.Equal(h.Reasons, want) || h.IsHealthy() {
-		t.Errorf("%+v, want\n%+v", h.Reasons, want)
+	if h := cluster.Health(); !slices.Equal(linesOf(h), want) || h.IsHealthy() {
+		t.Errorf("%+v, want\n%+v", linesOf(h), want)
 	}
+}
+
+type line struct {
+	severity finding.Severity
+	text     string
+}
+
+func linesOf(h healthcheck.Health) (list []line) {
+	for _, f := range h.Findings {
+		list = append(list, line{f.Severity, f.Text})
+	}
+	return list
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
@@ -59,7 +60,7 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 			"controller 7 has not reported its state: it does not answer"},
 		{"it is fenced", 3, 3, controller(healthcheck.Broker{Fenced: true}), false,
 			"controller 7 (c) is down: the others do not hear from it"},
-		{"its disk has failed", 3, 3, controller(healthcheck.Broker{Checks: []healthcheck.Check{{Name: "storage", Reason: "EIO"}}}), false,
+		{"its disk has failed", 3, 3, controller(healthcheck.Broker{Checks: []finding.Finding{finding.StorageFailed.New("EIO")}}), false,
 			"controller 7, storage: EIO"},
 		{"a live broker does not vote", 5, 5, func(c cluster) { c.Controllers[4].Up = false }, false,
 			"controller 5 (b) is down: the others do not hear from it"},
@@ -79,7 +80,7 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		c := wellOf(x.brokers, x.voters)
 		x.change(c)
 		h := c.Evaluate()
-		if says := strings.Join(h.Of(healthcheck.Problem, healthcheck.Unknown, healthcheck.Warning), "; "); h.IsHealthy() != x.well ||
+		if says := strings.Join(append(h.Reasons(), h.Of(finding.Warning)...), "; "); h.IsHealthy() != x.well ||
 			says != x.says {
 			t.Errorf("%s: well %v, %q; want %v, %q", x.name, h.IsHealthy(), says, x.well, x.says)
 		}

@@ -1,17 +1,16 @@
 package healthcheck
 
 import (
-	"fmt"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 )
 
 // LeaderImbalance warns that other brokers have led `ledByOthers` of the `preferred` partitions for which this
 // broker is the preferred leader, for the duration `lasted`.
-func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
-	c := Check{Name: "uneven leaders", OK: true}
+func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Duration, isAutomatic bool) (c finding.Finding) {
 	if ledByOthers == 0 {
 		return c
 	}
@@ -19,7 +18,8 @@ func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Durat
 	if !isAutomatic {
 		why = "auto.leader.rebalance.enable is false"
 	}
-	c.Reason = fmt.Sprintf("for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
+	c = finding.UnevenLeaders.Newf(
+		"for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
 		units.Duration(lasted.Round(time.Minute)), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/lifecycle/unreachable"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
@@ -51,10 +52,10 @@ func (c *Cluster) withoutUnverifiedLinks() *Cluster {
 func (h *Health) links(c *Cluster) {
 	list := c.BrokenLinks()
 	for _, l := range list[:min(len(list), linksShown)] {
-		h.add(Problem, "the link between %s is broken: %s; %s", l.Pair(), l, l.Advice())
+		h.add(finding.BrokenLink, "the link between %s is broken: %s; %s", l.Pair(), l, l.Advice())
 	}
 	if more := len(list) - linksShown; more > 0 {
-		h.add(Problem, "%d more links between brokers are broken: the metric holdfast_broker_link_broken has them all", more)
+		h.add(finding.BrokenLink, "%d more links between brokers are broken: the metric holdfast_broker_link_broken has them all", more)
 	}
 }
 
@@ -84,13 +85,13 @@ func DescribeLinks(links []reach.Link) string {
 }
 
 // CutOffBroker returns the check that a broker reports about itself when most other brokers cannot reach it.
-func CutOffBroker(links []reach.Link) Check {
-	return Check{Name: "links", Cause: CutOff, Reason: "its links to most other brokers are broken: " + DescribeLinks(links)}
+func CutOffBroker(links []reach.Link) finding.Finding {
+	return finding.CutOff.New("its links to most other brokers are broken: " + DescribeLinks(links))
 }
 
 // LeaderRefusesYield returns the controller's check about a leader that reaches too few replicas, but keeps its
 // leadership because it has acknowledged uncommitted records with acks=1.
-func LeaderRefusesYield(image *meta.Image, h unreachable.YieldRefusal) Check {
+func LeaderRefusesYield(image *meta.Image, h unreachable.YieldRefusal) finding.Finding {
 	var names []string
 	for _, id := range h.Partitions[:min(len(h.Partitions), maxListed)] {
 		if t := image.TopicByID(id.TopicID); t != nil {
@@ -101,8 +102,8 @@ func LeaderRefusesYield(image *meta.Image, h unreachable.YieldRefusal) Check {
 	if more := len(h.Partitions) - len(names); more > 0 {
 		which += fmt.Sprintf(" and %d more", more)
 	}
-	return Check{Name: "leaders", OK: true, Damage: true, Cause: HoldsWeakAcks, Subject: fmt.Sprint(h.Broker), Reason: fmt.Sprintf(
+	return finding.HoldsWeakAcks.Newf(
 		"broker %[1]d reaches too few replicas, and goes on leading %[2]s: it has acknowledged records with acks=1 that no other "+
 			"replica may have. Repair its links, or run `holdfast cluster demote %[1]d`, which moves the leaders and loses those records",
-		h.Broker, which)}
+		h.Broker, which).About(fmt.Sprint(h.Broker))
 }

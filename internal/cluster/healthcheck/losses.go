@@ -4,19 +4,18 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 )
 
 // OpenLosses reports a problem until an operator has accepted every data loss in the loss ledger. The broker stays
 // ready, because taking it out of service would not bring any record back.
-func OpenLosses(image *meta.Image) Check {
-	c := Check{Name: "losses", OK: true}
+func OpenLosses(image *meta.Image) (c finding.Finding) {
 	if open, places := openIncidents(image, false); open > 0 {
-		c.Damage = true
-		c.Reason = fmt.Sprintf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
+		c = finding.RecordsLost.Newf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
 			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, ListNames(places))
 		if mayAllBeIntact(image.Losses(), slices.Collect(image.DamagedObjects()), image.IsLost) {
-			c.Reason = fmt.Sprintf("evicted records cannot be read, but may be intact, in %s. "+
+			c = finding.RecordsLost.Newf("evicted records cannot be read, but may be intact, in %s. "+
 				"`holdfast archive status` names their objects, and this message ends when those are readable again", ListNames(places))
 		}
 	}
@@ -41,19 +40,15 @@ func mayAllBeIntact(losses []*meta.Incident, damaged []*meta.DamagedObject, isNe
 	})
 }
 
-const (
-	setAside     = "set aside"
-	whatTailsAre = "after all replicas were down at once, followers have set records aside that their leaders lack: %s. " +
-		"If no data directory was restored from a backup or snapshot, these were never acknowledged, and nothing is lost. "
-)
+const whatTailsAre = "after all replicas were down at once, followers have set records aside that their leaders lack: %s. " +
+	"If no data directory was restored from a backup or snapshot, these were never acknowledged, and nothing is lost. "
 
 // OpenTails warns about log tails that followers have set aside because their leaders lack those records. It is
 // only a warning, because every power cut of a whole busy cluster leaves such unacknowledged records.
-func OpenTails(image *meta.Image) Check {
-	c := Check{Name: setAside, OK: true}
+func OpenTails(image *meta.Image) (c finding.Finding) {
 	if open, places := openIncidents(image, true); open > 0 {
-		c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places)) +
-			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message"
+		c = finding.TailSetAside.New(fmt.Sprintf(whatTailsAre, ListNames(places)) +
+			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message")
 	}
 	return c
 }
@@ -61,18 +56,18 @@ func OpenTails(image *meta.Image) Check {
 // UnreportedTails warns about log tails that this broker has set aside in the directory `kept`, and that are not in
 // the loss ledger. If `restored` is true, a leader seems to have been restored from a backup, and the check reports
 // a problem.
-func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) Check {
-	c := Check{Name: setAside + " here", OK: true, Damage: restored}
+func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) (c finding.Finding) {
 	if len(places) == 0 {
 		return c
 	}
-	c.Reason = fmt.Sprintf(whatTailsAre, ListNames(places))
+	c = finding.TailUnreported.Newf(whatTailsAre, ListNames(places))
 	if restored {
-		c.Reason = fmt.Sprintf("a leader that seems restored from a backup lacks records that may be acknowledged: %s. ", ListNames(places))
+		c = finding.TailUnreported.Newf("a leader that seems restored from a backup lacks records that may be acknowledged: %s. ",
+			ListNames(places)).As(finding.Problem)
 	}
-	c.Reason += "They are in " + kept
+	c.Text += "They are in " + kept
 	if image.FeatureLevel() < meta.LevelKeepsKnown {
-		c.Reason += "; move them away to end this message, or run `holdfast cluster upgrade` to get them into the loss ledger"
+		c.Text += "; move them away to end this message, or run `holdfast cluster upgrade` to get them into the loss ledger"
 	}
 	return c
 }

@@ -3,19 +3,15 @@ package healthcheck
 import (
 	"fmt"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
-// minISRHeadroom is the name of the check in a broker's status, which older commands rely on. `cluster health`
-// labels the check "replication factor".
-const minISRHeadroom = "spare copies"
-
 // MinISRHeadroom warns about topics whose min ISR requires all their replicas, so that every broker restart stops
 // writes.
-func MinISRHeadroom(image *meta.Image) Check {
-	c := Check{Name: minISRHeadroom, OK: true}
+func MinISRHeadroom(image *meta.Image) (c finding.Finding) {
 	var names []string
 	what, minISR := "writes", 0
 	for t := range image.NeedingAllReplicas() {
@@ -30,7 +26,8 @@ func MinISRHeadroom(image *meta.Image) Check {
 		}
 	}
 	if len(names) > 0 {
-		c.Reason = fmt.Sprintf("%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. %s",
+		c = finding.NeedsAllReplicas.Newf(
+			"%s stop whenever a broker of these topics restarts, because all their replicas must be in sync: %s. %s",
 			what, ListNames(names), headroomAdvice(names[0], minISR))
 	}
 	return c

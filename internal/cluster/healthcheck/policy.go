@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
@@ -13,9 +14,9 @@ import (
 
 // Policy returns checks about invalid or contradictory settings, suspended deletion, and defaults on which the
 // brokers disagree. An invalid setting is a problem, and the others are warnings.
-func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.InvalidSetting) (list []Check) {
+func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.InvalidSetting) (list []finding.Finding) {
 	for _, d := range settings.InvalidSettings() {
-		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
+		list = append(list, finding.InvalidSetting.New(d.String()))
 	}
 	invalid, contradicting := map[string]config.InvalidSetting{}, map[string]config.InvalidSetting{}
 	for id, problems := range ofTopics {
@@ -28,22 +29,22 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 		}
 	}
 	if len(invalid) > 0 {
-		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: describeInvalid(invalid)})
+		list = append(list, finding.InvalidSetting.New(describeInvalid(invalid)))
 	}
 	if len(contradicting) > 0 {
-		list = append(list, Check{Name: "contradicting settings", OK: true, Reason: describeInvalid(contradicting)})
+		list = append(list, finding.ContradictingSettings.New(describeInvalid(contradicting)))
 	}
 	if why := settings.DeletionPauseReason(); why != "" {
-		c := Check{Name: "deletion", OK: true, Reason: "retention, compaction and the expiry of offsets are paused: " + why}
+		c := finding.DeletionPaused.New("retention, compaction and the expiry of offsets are paused: " + why)
 		if policy.IsDeletionHeld(image) {
-			c.Cause = DeletionHeld
+			c = finding.DeletionHeld.New(c.Text)
 		}
 		list = append(list, c)
 	}
 	// Until defaults are stored, the command line compares the brokers' settings itself.
 	if defaults := policy.Read(image); defaults.Stored != nil {
 		for _, line := range defaults.Differences() {
-			list = append(list, Check{Name: "defaults", OK: true, Reason: line})
+			list = append(list, finding.DefaultsDiffer.New(line))
 		}
 	}
 	return list
@@ -59,22 +60,14 @@ func describeInvalid(byTopic map[string]config.InvalidSetting) string {
 	return fmt.Sprintf("topics %s. %s: %s", ListNames(names), names[0], byTopic[names[0]])
 }
 
-// isClusterWide reports whether the check depends only on the metadata, so that every broker reports the same
-// result.
-func (c Check) isClusterWide() bool {
-	switch c.Name {
-	case "defaults", "access rules", "losses", setAside, "moves", minISRHeadroom:
-		return true
+// addOnce adds a cluster-wide finding, unless another broker has already reported the same message.
+func (h *Health) addOnce(c finding.Finding) {
+	label := c.Kind.Check
+	if c.Kind == finding.NeedsAllReplicas { // Older commands rely on the name of this check.
+		label = "replication factor"
 	}
-	return c.Cause == DeletionHeld
-}
-
-// addOnce adds the message of a cluster-wide check, unless another broker has already reported the same message.
-func (h *Health) addOnce(s Severity, c Check) {
-	if c.Name == minISRHeadroom {
-		c.Name = "replication factor"
-	}
-	if r := (Reason{s, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
-		h.Reasons = append(h.Reasons, r)
+	c.Text = label + ": " + c.Text
+	if !slices.ContainsFunc(h.Findings, func(f finding.Finding) bool { return f.Text == c.Text }) {
+		h.Findings = append(h.Findings, c)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -15,7 +16,7 @@ func TestPolicy_AnInvalidSettingIsAProblemAndAPauseAWarning(t *testing.T) {
 		checks := healthcheck.Policy(config.Default().InForce(map[string]string{key: "true"}, nil), meta.Empty(), nil)
 		h := (&healthcheck.Cluster{Brokers: []healthcheck.Broker{{ID: 1, Checks: checks}}}).Health()
 		if len(checks) != 1 || h.IsHealthy() != well {
-			t.Errorf("%s=true: %+v", key, h.Reasons)
+			t.Errorf("%s=true: %+v", key, h.Findings)
 		}
 	}
 }
@@ -24,10 +25,10 @@ func TestPolicy_FilesThatDifferAreNamedOnce(t *testing.T) {
 	var c healthcheck.Cluster
 	for id := range kafka.BrokerID(3) {
 		c.Brokers = append(c.Brokers,
-			healthcheck.Broker{ID: id, Checks: []healthcheck.Check{{Name: "defaults", OK: true, Reason: "they differ"}}})
+			healthcheck.Broker{ID: id, Checks: []finding.Finding{finding.DefaultsDiffer.New("they differ")}})
 	}
 	h := c.Health()
-	if got := h.Of(healthcheck.Warning); !slices.Equal(got, []string{"defaults: they differ"}) {
+	if got := h.Of(finding.Warning); !slices.Equal(got, []string{"defaults: they differ"}) {
 		t.Errorf("%q", got)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,13 +26,13 @@ const topicsShown = 5
 func (c *Cluster) CanReplace(id kafka.BrokerID) (v Replacement) {
 	for _, o := range c.CanStop([]kafka.BrokerID{id}).Obstacles {
 		switch {
-		case o.Severity == Warning:
+		case o.Severity == finding.Warning:
 		case !o.Permanent:
 			v.Reasons = append(v.Reasons, o.Text)
 			if o.Advice != "" && !slices.Contains(v.Advice, o.Advice) {
 				v.Advice = append(v.Advice, o.Advice)
 			}
-		case o.Severity == Problem:
+		case o.Severity == finding.Problem:
 			v.Pauses = append(v.Pauses, o.Text)
 		}
 	}
@@ -54,27 +55,27 @@ func (c *Cluster) MarkStrandedVoters(idle int) {
 	}
 }
 
-// finding is one message that applies to some partitions of a topic.
-type finding struct {
+// topicMessage is one message that applies to some partitions of a topic.
+type topicMessage struct {
 	topic, text string
 	partitions  []kafka.PartitionIndex
 }
 
-type findings []finding
+type topicMessages []topicMessage
 
-func (f *findings) add(p Partition, text string) {
+func (f *topicMessages) add(p Partition, text string) {
 	at := len(*f) - 1
 	for at >= 0 && (*f)[at].topic == p.Topic && (*f)[at].text != text {
 		at--
 	}
 	if at < 0 || (*f)[at].topic != p.Topic {
-		*f, at = append(*f, finding{topic: p.Topic, text: text}), len(*f)
+		*f, at = append(*f, topicMessage{topic: p.Topic, text: text}), len(*f)
 	}
 	(*f)[at].partitions = append((*f)[at].partitions, p.Partition)
 }
 
-// lines formats the findings, one line per topic and message, and summarizes those beyond topicsShown.
-func (f findings) lines() (out []string) {
+// lines formats the messages, one line per topic and message, and summarizes those beyond topicsShown.
+func (f topicMessages) lines() (out []string) {
 	for i, x := range f {
 		if i == topicsShown {
 			return append(out, fmt.Sprintf("and %d more topics", len(f)-i))

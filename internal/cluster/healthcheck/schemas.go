@@ -1,20 +1,19 @@
 package healthcheck
 
 import (
-	"fmt"
-
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
 // SchemaRegistry checks the schema registry on the broker that leads __schemas. `held` is the size of the stored
 // schemas and `most` is the limit, both in bytes. `most` is 0 on other brokers.
-func SchemaRegistry(isUnloaded bool, held, most int64) Check {
-	c := Check{Name: "schemas", OK: true, Damage: isUnloaded}
+func SchemaRegistry(isUnloaded bool, held, most int64) (c finding.Finding) {
 	switch {
 	case isUnloaded:
-		c.Reason = kafka.SchemasTopic + " is not loaded, so the schema registry does not answer; if this stays, the broker's log says why"
+		c = finding.SchemasUnloaded.New(
+			kafka.SchemasTopic + " is not loaded, so the schema registry does not answer; if this stays, the broker's log says why")
 	case held > most/10*9:
-		c.Reason = fmt.Sprintf("schemas take %d of %d MiB, and then no new one is registered: delete those that no record uses, "+
+		c = finding.SchemaMemory.Newf("schemas take %d of %d MiB, and then no new one is registered: delete those that no record uses, "+
 			"and run `holdfast schema erase`", held>>20, most>>20)
 	}
 	return c

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -42,7 +43,7 @@ func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 
 // StuckShareGroup returns the check about a share group that is stuck in some partitions of a topic. It is only a
 // warning, because it does not make any restart unsafe.
-func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) Check {
-	return Check{Name: "queues", OK: true, Reason: fmt.Sprintf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
-		"%s (%s). %s", group, partitions, topic, units.Duration(since.Round(time.Second)), s.What, s.Why, s.Fix)}
+func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) finding.Finding {
+	return finding.StuckShareGroup.Newf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
+		"%s (%s). %s", group, partitions, topic, units.Duration(since.Round(time.Second)), s.What, s.Why, s.Fix)
 }

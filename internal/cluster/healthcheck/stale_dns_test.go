@@ -25,7 +25,7 @@ func TestHealth_NamesAnOutdatedDNSAnswerInPlaceOfRecoveryAndFirewall(t *testing.
 			{ID: 1, Facts: brokerfacts.Facts{BrokerLinks: []reach.Link{explained}}}},
 	} {
 		c := healthcheck.Cluster{Brokers: brokers}
-		got := fmt.Sprint(c.Health().Reasons)
+		got := fmt.Sprint(c.Health().Findings)
 		if strings.Count(got, evidence) != 1 || wrong.MatchString(got) {
 			t.Errorf("%s: %s", name, got)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
@@ -25,8 +26,9 @@ type StopResult struct {
 
 // Obstacle is a reason against stopping some members, with advice on how to remove it.
 type Obstacle struct {
-	Reason
-	Advice string
+	Severity finding.Severity // Severity is Warning, Unknown or Problem.
+	Text     string
+	Advice   string
 	// Permanent is true if waiting cannot remove the obstacle, as with a topic that has only one replica.
 	Permanent bool
 }
@@ -53,12 +55,23 @@ func stopImpactOf(now, later []kafka.BrokerID, need int) stopImpact {
 	return impactPermanent
 }
 
-// Worst returns the highest severity among the obstacles. If the result is Warning, the members may be stopped.
-func (s *StopResult) Worst() (worst Severity) {
+// Worst returns the severity of the weightiest obstacle. If the result is Warning, the members may be stopped.
+func (s *StopResult) Worst() finding.Severity {
+	worst := Obstacle{Severity: finding.Warning}
 	for _, o := range s.Obstacles {
-		worst = max(worst, o.Severity)
+		if o.weight() > worst.weight() {
+			worst = o
+		}
 	}
-	return worst
+	return worst.Severity
+}
+
+// weight orders obstacles by severity, but puts a warning below an unknown state, which prevents a stop.
+func (o Obstacle) weight() int {
+	if !o.Severity.IsUnhealthy() {
+		return 0
+	}
+	return int(o.Severity)
 }
 
 // stopChecker holds the working state of one CanStop call.
@@ -75,7 +88,7 @@ type stopChecker struct {
 
 // obstacleKind holds the fields of an Obstacle other than its text.
 type obstacleKind struct {
-	severity  Severity
+	severity  finding.Severity
 	advice    string
 	permanent bool
 }
@@ -83,10 +96,10 @@ type obstacleKind struct {
 // findingGroup holds the partition findings that share one severity and advice.
 type findingGroup struct {
 	obstacleKind
-	findings
+	topicMessages
 }
 
-var unanswered = obstacleKind{severity: Unknown, advice: "ask again; `holdfast cluster health` says more"}
+var unanswered = obstacleKind{severity: finding.Unknown, advice: "ask again; `holdfast cluster health` says more"}
 
 // CanStop checks whether the members `ids` may be stopped together, assuming that all other members stay as they
 // are.
@@ -108,17 +121,17 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) StopResult {
 	// All these brokers are already fenced with hung disks, so stopping them changes nothing.
 	if len(j.ids) > 0 && len(filterIDs(j.ids, j.isReplaced)) == len(j.ids) {
 		for i := range j.Obstacles {
-			j.Obstacles[i].Severity, j.Headroom, j.Tightest = Warning, 0, "its disk hangs, so its stop changes nothing"
+			j.Obstacles[i].Severity, j.Headroom, j.Tightest = finding.Warning, 0, "its disk hangs, so its stop changes nothing"
 		}
 	}
-	if j.Worst() != Warning {
+	if j.Worst() != finding.Warning {
 		j.Headroom, j.Tightest = 0, ""
 	}
 	return j.StopResult
 }
 
 func (j *stopChecker) add(k obstacleKind, format string, args ...any) {
-	j.Obstacles = append(j.Obstacles, Obstacle{Reason{k.severity, fmt.Sprintf(format, args...)}, k.advice, k.permanent})
+	j.Obstacles = append(j.Obstacles, Obstacle{k.severity, fmt.Sprintf(format, args...), k.advice, k.permanent})
 }
 
 func (j *stopChecker) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
@@ -126,7 +139,7 @@ func (j *stopChecker) stops(id kafka.BrokerID) bool { return slices.Contains(j.i
 // isReplaced reports whether a member is fenced because its disk hangs, so that other brokers have already taken
 // over all that they can.
 func (j *stopChecker) isReplaced(id kafka.BrokerID) bool {
-	return j.members[id].Fenced && j.members[id].Has(DiskHangs)
+	return j.members[id].Fenced && j.members[id].Has(finding.DiskHangs)
 }
 
 // runs reports whether `id` is a known member that currently takes part in the cluster.
@@ -145,7 +158,7 @@ func (j *stopChecker) stays(id kafka.BrokerID) bool {
 // member.
 func (j *stopChecker) checkUnknowns(c *Cluster) {
 	if c.Foreign {
-		j.add(obstacleKind{severity: Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
+		j.add(obstacleKind{severity: finding.Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
 	}
 	for _, text := range c.Unanswered {
 		j.add(unanswered, "%s", text)
@@ -162,7 +175,7 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 		if _, known := j.members[id]; !known {
 			j.NonMembers = append(j.NonMembers, id)
 			const advice = "`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers"
-			j.add(obstacleKind{severity: Problem, advice: advice}, "the cluster has no member with the id %d", id)
+			j.add(obstacleKind{severity: finding.Problem, advice: advice}, "the cluster has no member with the id %d", id)
 		}
 	}
 }
@@ -186,7 +199,7 @@ func (j *stopChecker) voters(c *Cluster) {
 	}
 	all := len(c.Controllers)
 	need := risk.Majority(all)
-	k := obstacleKind{severity: Problem, advice: "stop fewer of them at once", permanent: len(missing) == 0}
+	k := obstacleKind{severity: finding.Problem, advice: "stop fewer of them at once", permanent: len(missing) == 0}
 	switch impact := stopImpactOf(up, union(up, missing), need); {
 	case impact == impactNone:
 		j.connectedVoters(up, need)
@@ -222,7 +235,7 @@ func (j *stopChecker) recoveryAdvice(ids []kafka.BrokerID) string {
 	if unwell := filterIDs(ids, func(id kafka.BrokerID) bool { return !j.stays(id) }); len(unwell) > 0 {
 		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
 	}
-	if demoted := filterIDs(ids, func(id kafka.BrokerID) bool { return j.members[id].Has(Demoted) }); len(demoted) > 0 {
+	if demoted := filterIDs(ids, func(id kafka.BrokerID) bool { return j.members[id].Has(finding.Demoted) }); len(demoted) > 0 {
 		return fmt.Sprintf("broker %[1]d is demoted: `holdfast cluster promote %[1]d` lets it back in. With a spare broker, `holdfast "+
 			"cluster drain %[1]d` reassigns its replicas", demoted[0])
 	}
@@ -238,7 +251,7 @@ func (j *stopChecker) partition(p Partition) {
 	switch {
 	case p.Deleted:
 		if len(left) == 0 && slices.ContainsFunc(p.ISR, j.stops) {
-			j.addFinding(p, obstacleKind{severity: Warning},
+			j.addFinding(p, obstacleKind{severity: finding.Warning},
 				"it is deleted, and could not be read after an undelete while these brokers are away")
 		}
 	case p.MinISR == 0:
@@ -248,11 +261,11 @@ func (j *stopChecker) partition(p Partition) {
 	case isLed && stopImpactOf(left, others, p.MinISR) == impactNone:
 		j.connectedReplicas(p, left, concerned)
 	case !concerned:
-		j.addFinding(p, obstacleKind{severity: Warning, advice: "`holdfast cluster health` says why"},
+		j.addFinding(p, obstacleKind{severity: finding.Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
 	default:
 		isComplete := len(left) == len(others) // All remaining replicas are already in sync, so waiting would not help.
-		j.addFinding(p, obstacleKind{Problem, j.adviceFor(p, left, others), isLed && isComplete}, describeOutage(p, left))
+		j.addFinding(p, obstacleKind{finding.Problem, j.adviceFor(p, left, others), isLed && isComplete}, describeOutage(p, left))
 	}
 }
 
@@ -275,16 +288,16 @@ func describeOutage(p Partition, left []kafka.BrokerID) string {
 // checkRemainingReplicas checks a partition that would stay writable after the stop. It reports if all remaining
 // in-sync brokers have corrupt data, or if only one replica would remain.
 func (j *stopChecker) checkRemainingReplicas(p Partition, left []kafka.BrokerID) {
-	isIntact := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
+	isIntact := func(id kafka.BrokerID) bool { return !j.members[id].Has(finding.CorruptData) }
 	switch {
 	case !slices.ContainsFunc(p.Replicas, j.stops):
 	// Even a stopped replica that is out of sync may have the only intact copy of the corrupt records.
 	case !slices.ContainsFunc(left, isIntact):
 		const advice = "`holdfast cluster health` names the damaged partitions: let them be repaired (--wait), or do what it says"
-		j.addFinding(p, obstacleKind{severity: Problem, advice: advice},
+		j.addFinding(p, obstacleKind{severity: finding.Problem, advice: advice},
 			"its last safe copy may be there: the other brokers that are in sync have found damaged records, of this partition or another")
 	case len(left) == 1 && slices.ContainsFunc(p.ISR, j.stops):
-		j.addFinding(p, obstacleKind{severity: Warning}, "one copy would acknowledge writes alone (min.insync.replicas is 1)")
+		j.addFinding(p, obstacleKind{severity: finding.Warning}, "one copy would acknowledge writes alone (min.insync.replicas is 1)")
 	}
 }
 
@@ -329,5 +342,5 @@ func (j *stopChecker) flushFindings() {
 			j.add(f.obstacleKind, "%s", text)
 		}
 	}
-	slices.SortStableFunc(j.Obstacles, func(a, b Obstacle) int { return cmp.Compare(b.Severity, a.Severity) })
+	slices.SortStableFunc(j.Obstacles, func(a, b Obstacle) int { return cmp.Compare(b.weight(), a.weight()) })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
@@ -26,7 +27,7 @@ func newStopLinks(c *Cluster) (s stopLinks) {
 	for _, b := range c.Brokers {
 		reported = append(reported, b.BrokerLinks...)
 		for _, check := range b.Checks {
-			if check.Cause == HoldsWeakAcks {
+			if check.Kind == finding.HoldsWeakAcks {
 				s.weakAcksLeaders = append(s.weakAcksLeaders, check.Subject)
 			}
 		}
@@ -59,7 +60,7 @@ func (j *stopChecker) connectedVoters(up []kafka.BrokerID, need int) {
 		j.add(unanswered, "it is not known whether the controllers that would run reach each other: a probe of the link between %s "+
 			"has not passed", j.links.unproven.Among(up)[0])
 	default:
-		j.add(obstacleKind{severity: Problem, advice: j.links.repairAdvice(j.links.broken, up)},
+		j.add(obstacleKind{severity: finding.Problem, advice: j.links.repairAdvice(j.links.broken, up)},
 			"writes and commits would stop: %s do not reach each other, and a majority of the controllers is %d",
 			j.links.broken.Among(up)[0], need)
 	}
@@ -97,10 +98,10 @@ func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, conc
 	case len(j.connectedISR(j.links.broken, p.Leader, left)) >= p.MinISR:
 		j.addFinding(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
 	case !concerned && len(j.links.broken.Connected(left)) < p.MinISR:
-		j.addFinding(p, obstacleKind{severity: Warning, advice: "`holdfast cluster health` says why"},
+		j.addFinding(p, obstacleKind{severity: finding.Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
 	default:
-		j.addFinding(p, obstacleKind{severity: Problem, advice: j.links.repairAdvice(j.links.broken, left)},
+		j.addFinding(p, obstacleKind{severity: finding.Problem, advice: j.links.repairAdvice(j.links.broken, left)},
 			fmt.Sprintf("writes would be refused: a link is broken that its other replicas need, min.insync.replicas is %d", p.MinISR))
 	}
 }
@@ -124,9 +125,9 @@ func (j *stopChecker) isStranded(p Partition) bool {
 func (j *stopChecker) strandedLeader(p Partition) {
 	if slices.Contains(j.links.weakAcksLeaders, fmt.Sprint(p.Leader)) {
 		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)
-		j.addFinding(p, obstacleKind{severity: Problem, advice: advice},
+		j.addFinding(p, obstacleKind{severity: finding.Problem, advice: advice},
 			"its leader has acknowledged records with acks=1 that no other replica may have")
 		return
 	}
-	j.addFinding(p, obstacleKind{severity: Warning}, "its leader reaches too few replicas: the others take writes again without it")
+	j.addFinding(p, obstacleKind{severity: finding.Warning}, "its leader reaches too few replicas: the others take writes again without it")
 }

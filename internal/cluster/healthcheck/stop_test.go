@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -38,17 +39,17 @@ func fiveBrokers(replicas, isr string, minISR int) *healthcheck.Cluster {
 }
 
 func TestCanStop(t *testing.T) {
-	const yes, unknown, no = healthcheck.Warning, healthcheck.Unknown, healthcheck.Problem
+	const yes, unknown, no = finding.Warning, finding.Unknown, finding.Problem
 	type cluster = *healthcheck.Cluster
-	check := func(id int, x healthcheck.Check) func(cluster) {
-		return func(c cluster) { c.Brokers[id-1].Checks = []healthcheck.Check{x} }
+	check := func(id int, x finding.Finding) func(cluster) {
+		return func(c cluster) { c.Brokers[id-1].Checks = []finding.Finding{x} }
 	}
 	for _, x := range []struct {
 		name, replicas, isr string
 		minISR              int
 		change              func(cluster)
 		stop                string
-		want                healthcheck.Severity
+		want                finding.Severity
 		says                string
 	}{
 		{"one of three", "345", "345", 2, nil, "4", yes, "0: topic t, partition 0 refuses writes if broker 3 or 5 stops"},
@@ -65,20 +66,19 @@ func TestCanStop(t *testing.T) {
 		{"the only copy", "4", "4", 1, nil, "4", no, "only copy is there; add replicas (`holdfast topic alter t -r 3`)"},
 		{"min ISR is all", "345", "345", 3, nil, "4", no, "topic alter t -r 4"},
 		{"one copy goes on", "45", "45", 1, nil, "4", yes, "one copy would acknowledge writes alone"},
-		{"the other copy is damaged", "45", "45", 1, check(5, healthcheck.Check{Name: "data", OK: true, Damage: true}),
+		{"the other copy is damaged", "45", "45", 1, check(5, finding.CorruptData.New("")),
 			"4", no, "last safe copy"},
-		{"the only copy in sync is damaged", "45", "5", 1, check(5, healthcheck.Check{Name: "data", OK: true, Damage: true}),
+		{"the only copy in sync is damaged", "45", "5", 1, check(5, finding.CorruptData.New("")),
 			"4", no, "last safe copy"},
 		{"no leader", "345", "", 2, nil, "4", no, "no leader"},
 		{"no leader elsewhere", "345", "", 2, nil, "1", yes, "takes no writes now"},
 		{"a leader that is cut off", "345", "345", 2, func(c cluster) { c.Partitions[0].Suspended = true }, "4", no, "no contact"},
 		{"deleted", "4", "4", 1, func(c cluster) { c.Partitions[0].Deleted = true }, "4", yes, "it is deleted"},
-		{"another waits to stop", "345", "345", 2, check(5, healthcheck.Check{Name: healthcheck.Stopping}), "4", no, "wrong with broker 5"},
-		{"another stops", "345", "345", 2, check(5, healthcheck.Check{Name: "serving"}), "4", no, "wrong with broker 5"},
-		{"another is full", "345", "345", 2, check(5, healthcheck.Check{Name: "disk space"}), "4", no, "wrong with broker 5"},
-		{"a cause under any name", "345", "345", 2, check(5, healthcheck.Check{Cause: healthcheck.DiskFull}), "4", no,
-			"wrong with broker 5"},
-		{"a cause of a newer version", "345", "345", 2, check(5, healthcheck.Check{Cause: "new"}), "4", no, "wrong with broker 5"},
+		{"another waits to stop", "345", "345", 2, check(5, finding.WaitsToStop.New("")), "4", no, "wrong with broker 5"},
+		{"another stops", "345", "345", 2, check(5, finding.NotServing.New("")), "4", no, "wrong with broker 5"},
+		{"another is full", "345", "345", 2, check(5, finding.DiskFull.New("")), "4", no, "wrong with broker 5"},
+		{"a cause of a newer version", "345", "345", 2, check(5, finding.Finding{Kind: &finding.Kind{}, Severity: finding.NotReady,
+			Cause: "new"}), "4", no, "wrong with broker 5"},
 		{"another replica fails", "345", "345", 2,
 			func(c cluster) { c.Partitions[0].States = []healthcheck.Replica{{Broker: 5, Fault: "EIO"}} }, "4", no, "1 of 3 replicas"},
 		{"a voter is behind", "345", "345", 2, func(c cluster) { c.Controllers[1].Behind = true }, "1", no, "let broker 2 catch up"},
@@ -125,11 +125,11 @@ func TestCanStop_Headroom(t *testing.T) {
 			for stop := 1; stop < 32; stop++ {
 				v, fewest := c.CanStop(subset(stop)), 5
 				for more := range 32 {
-					if then := c.CanStop(subset(stop | more)); then.Worst() != healthcheck.Warning {
+					if then := c.CanStop(subset(stop | more)); then.Worst() != finding.Warning {
 						fewest = min(fewest, len(subset(more&^stop)))
 					}
 				}
-				if v.Worst() == healthcheck.Warning && v.Headroom != fewest-1 {
+				if v.Worst() == finding.Warning && v.Headroom != fewest-1 {
 					t.Fatalf("ISR %v, min %d, without %v: headroom %d, but %d more halt it", subset(isr), minISR, subset(stop),
 						v.Headroom, fewest)
 				}

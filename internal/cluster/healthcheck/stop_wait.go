@@ -10,9 +10,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stopping is the name of the check that fails while a broker delays its shutdown.
-const Stopping = "stopping"
-
 // StopWait describes why a broker that was asked to shut down should wait first. The zero value means that waiting
 // would not help.
 type StopWait struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -14,14 +15,14 @@ type sharedProblem struct {
 }
 
 // addOfTopic adds a problem of some partitions of one topic, and notes it for Summary.
-func (h *Health) addOfTopic(topic string, partitions []kafka.PartitionIndex, problem string) {
+func (h *Health) addOfTopic(kind *finding.Kind, topic string, partitions []kafka.PartitionIndex, problem string) {
 	if h.shared == nil {
 		h.shared, h.problemOf = map[string]sharedProblem{}, map[string]string{}
 	}
 	message, s := partitionMessage(topic, partitions, problem), h.shared[problem]
 	h.shared[problem] = sharedProblem{append(s.topics, topic), s.partitions + len(partitions)}
 	h.problemOf[message] = problem
-	h.add(Problem, "%s", message)
+	h.Findings = append(h.Findings, kind.With(finding.Finding{Text: message, Topics: []string{topic}, Partitions: partitions}))
 }
 
 // Summary returns the messages that make the cluster unhealthy, with a single message for all topics that have the
@@ -38,7 +39,7 @@ type summaryLine struct{ text, problem string }
 
 func (h *Health) summaryLines() (list []summaryLine) {
 	var summarised []string
-	for _, message := range h.Of(Problem, Unknown) {
+	for _, message := range h.Reasons() {
 		problem := h.problemOf[message]
 		switch s := h.shared[problem]; {
 		case len(s.topics) < 2:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
@@ -32,7 +33,7 @@ func TestSummary_TopicsWithTheSameProblemShareALine(t *testing.T) {
 	if got := h.Summary(); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
-	if all := h.Of(healthcheck.Problem); len(all) != 12 {
+	if all := h.Of(finding.Problem); len(all) != 12 {
 		t.Errorf("the complete list does not name every topic: %q", all)
 	}
 }

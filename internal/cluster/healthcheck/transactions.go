@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
@@ -237,12 +238,8 @@ func (t *Transactions) Counts() (c TransactionCounts) {
 
 // Checks returns the health checks that found a problem or warning about transactions. Each kind of problem is one
 // message, which names the oldest affected transaction.
-func (t *Transactions) Checks() []Check {
+func (t *Transactions) Checks() []finding.Finding {
 	return slices.Concat(t.stateTopicChecks(), t.coordinatorChecks(), t.partitionChecks())
-}
-
-func transactionProblem(format string, args ...any) Check {
-	return Check{Name: "transactions", OK: true, Damage: true, Reason: fmt.Sprintf(format, args...)}
 }
 
 // idFillWarning is the used fraction of a coordinator's capacity for transactional ids at which the health check
@@ -252,7 +249,7 @@ const idFillWarning = 0.5
 const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
 	"`holdfast cluster config set transactional.id.expiration.ms=1d` forgets those that are idle for a day"
 
-func (t *Transactions) stateTopicChecks() (list []Check) {
+func (t *Transactions) stateTopicChecks() (list []finding.Finding) {
 	for _, kind := range []struct {
 		partitions []kafka.PartitionIndex
 		text       string
@@ -263,25 +260,26 @@ func (t *Transactions) stateTopicChecks() (list []Check) {
 		{t.Full, "its coordinator has no room for new transactional ids; " + fewerIDs},
 	} {
 		if len(kind.partitions) > 0 {
-			list = append(list, transactionProblem("%s", partitionMessage(kafka.TransactionsTopic, kind.partitions, kind.text)))
+			list = append(list, finding.TransactionsRefused.New(partitionMessage(kafka.TransactionsTopic, kind.partitions, kind.text)))
 		}
 	}
 	if len(t.Full) == 0 && t.Fill >= idFillWarning {
-		list = append(list, Check{Name: "transactional ids", OK: true, Reason: fmt.Sprintf(
-			"they take %.0f%% of a coordinator's room, and new ones are refused when it is full; %s", 100*t.Fill, fewerIDs)})
+		list = append(list, finding.ManyTransactionalIDs.Newf(
+			"they take %.0f%% of a coordinator's room, and new ones are refused when it is full; %s", 100*t.Fill, fewerIDs))
 	}
 	return list
 }
 
-func (t *Transactions) coordinatorChecks() (list []Check) {
+func (t *Transactions) coordinatorChecks() (list []finding.Finding) {
 	age := func(x *Transaction) int64 { return x.AgeMs }
 	if x, more := oldest(t.Unfinished, age, func(x *Transaction) bool { return x.InDoubt }); x != nil {
-		list = append(list, transactionProblem("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
-			"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, units.Millis(x.AgeMs),
-			describeCommand(x.ID, x.Producer)))
+		list = append(list,
+			finding.TransactionInDoubt.Newf("%s is in doubt%s: its coordinator has lost records. It began %s ago, and no timeout "+
+				"ends it: `%s`, then `holdfast txn resolve`", txnName(x.ID, x.Producer), more, units.Millis(x.AgeMs),
+				describeCommand(x.ID, x.Producer)))
 	}
 	if x, more := oldest(t.Unfinished, age, (*Transaction).IsStuck); x != nil {
-		list = append(list, transactionProblem("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
+		list = append(list, finding.TransactionStuck.Newf("%s is stuck%s: it is decided, but has waited %s for %s. It ends by itself when "+
 			"that partition takes writes: `%s`", txnName(x.ID, x.Producer), more, units.Millis(x.EndingMs),
 			describeMarkers(x.Outstanding),
 			describeCommand(x.ID, x.Producer)))
@@ -289,24 +287,25 @@ func (t *Transactions) coordinatorChecks() (list []Check) {
 	return list
 }
 
-func (t *Transactions) partitionChecks() (list []Check) {
+func (t *Transactions) partitionChecks() (list []finding.Finding) {
 	age := func(o *OpenTransaction) int64 { return o.AgeMs }
 	if o, more := oldest(t.Open, age, func(o *OpenTransaction) bool { return o.Doubt != "" }); o != nil {
-		list = append(list, transactionProblem("%s is in doubt%s: %s. It%s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
+		list = append(list, finding.TransactionInDoubt.Newf(
+			"%s is in doubt%s: %s. It%s, and no timeout ends it: `%s`, then `holdfast txn resolve`",
 			txnName(o.ID, o.Producer), more, o.Doubt, o.describeBlocking(), describeCommand(o.ID, o.Producer)))
 	}
 	if o, more := oldest(t.Open, age, t.IsOverdue); o != nil {
-		list = append(list, transactionProblem("%s is stuck%s: it%s, which is longer than any timeout: `%s`",
+		list = append(list, finding.TransactionStuck.Newf("%s is stuck%s: it%s, which is longer than any timeout: `%s`",
 			txnName(o.ID, o.Producer), more, o.describeBlocking(), describeCommand(o.ID, o.Producer)))
 	}
 	isLong := func(o *OpenTransaction) bool {
 		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > longTxnAge.Milliseconds()
 	}
 	if o, more := oldest(t.onePerProducer(isLong), age, isLong); o != nil {
-		c := Check{Name: "transactions", OK: true, Reason: fmt.Sprintf("%s%s%s. Its producer or its timeout ends it, "+
-			"or `%s`", txnName(o.ID, o.Producer), more, o.describeBlocking(), txnCommand("txn abort", o.ID, o.Producer))}
+		c := finding.LongTransaction.Newf("%s%s%s. Its producer or its timeout ends it, "+
+			"or `%s`", txnName(o.ID, o.Producer), more, o.describeBlocking(), txnCommand("txn abort", o.ID, o.Producer))
 		if more == "" {
-			c.Cause, c.Subject = LongTransaction, fmt.Sprint(o.Producer)
+			c.Subject = fmt.Sprint(o.Producer)
 		}
 		list = append(list, c)
 	}
@@ -316,8 +315,9 @@ func (t *Transactions) partitionChecks() (list []Check) {
 			names[i] = p.String()
 		}
 		slices.Sort(names)
-		list = append(list, transactionProblem("readers of committed records wait before corrupt ones, which may hide a marker: %s. "+
-			"That ends with the repair, or with `holdfast topic recover`", ListNames(names)))
+		list = append(list,
+			finding.MarkerUnreadable.Newf("readers of committed records wait before corrupt ones, which may hide a marker: %s. "+
+				"That ends with the repair, or with `holdfast topic recover`", ListNames(names)))
 	}
 	return list
 }
@@ -411,14 +411,14 @@ func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 
 // TxnTopicCreatable warns if __transaction_state, which does not exist yet, cannot be created for lack of brokers.
 // Its replication factor is the larger of its own setting and that of __consumer_offsets.
-func TxnTopicCreatable(s *config.Broker, brokers int) Check {
-	c := Check{Name: "transactions", OK: true}
+func TxnTopicCreatable(s *config.Broker, brokers int) (c finding.Finding) {
 	setting, factor := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor
 	if ofGroups := cmp.Or(s.OffsetsReplicationFactor, s.ReplicationFactor); ofGroups > factor {
 		setting, factor = "offsets.topic.replication.factor, or else default.replication.factor,", ofGroups
 	}
 	if factor > brokers {
-		c.Reason = fmt.Sprintf("no transaction can begin: %s is %d, and the cluster has %d broker(s); start more, or remove the setting",
+		c = finding.TransactionTopicUncreatable.Newf(
+			"no transaction can begin: %s is %d, and the cluster has %d broker(s); start more, or remove the setting",
 			setting, factor, brokers)
 	}
 	return c

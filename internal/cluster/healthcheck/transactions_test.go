@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -46,8 +47,8 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		c.of.MaxTimeoutMs = 15 * minute
 		cluster := healthcheck.Cluster{Brokers: []healthcheck.Broker{{ID: 1, Checks: c.of.Checks()}}}
 		h := cluster.Health()
-		said := strings.Join(h.Of(healthcheck.Problem, healthcheck.Warning), "\n")
-		if h.IsHealthy() == c.problem || !strings.Contains(said, c.says) || len(h.Reasons) != min(1, len(c.says)) {
+		said := strings.Join(h.Of(finding.Problem, finding.Warning), "\n")
+		if h.IsHealthy() == c.problem || !strings.Contains(said, c.says) || len(h.Findings) != min(1, len(c.says)) {
 			t.Errorf("%s: well is %v, with %q", name, h.IsHealthy(), said)
 		}
 	}
@@ -65,7 +66,7 @@ func TestSieve_BoundsEachKind(t *testing.T) {
 		}
 	}
 	checks := all.Checks()
-	if len(all.Open) != 3*healthcheck.MaxReportedTxns || len(checks) != 3 || !strings.Contains(checks[0].Reason, "and at least 999 more") {
+	if len(all.Open) != 3*healthcheck.MaxReportedTxns || len(checks) != 3 || !strings.Contains(checks[0].Text, "and at least 999 more") {
 		t.Errorf("%d are kept: %+v", len(all.Open), checks)
 	}
 }
@@ -81,7 +82,7 @@ func TestTransactions_OneWarningForAllItsPartitions(t *testing.T) {
 		cluster.Brokers = append(cluster.Brokers, healthcheck.Broker{ID: kafka.BrokerID(id), Checks: of.Checks()})
 	}
 	h := cluster.Health()
-	if said := h.Of(healthcheck.Warning); len(said) != 2 || strings.Contains(said[0], "more") || !strings.Contains(said[1], `"b"`) {
+	if said := h.Of(finding.Warning); len(said) != 2 || strings.Contains(said[0], "more") || !strings.Contains(said[1], `"b"`) {
 		t.Errorf("%q", said)
 	}
 }
@@ -93,10 +94,10 @@ func TestUnmadeTransactions_NamesTheSettingThatAsksForTooMany(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c := healthcheck.TxnTopicCreatable(s, 2); !strings.Contains(c.Reason, key) {
+		if c := healthcheck.TxnTopicCreatable(s, 2); !strings.Contains(c.Text, key) {
 			t.Errorf("%s=3 with two brokers: %+v", key, c)
 		}
-		if c := healthcheck.TxnTopicCreatable(s, 3); c.Reason != "" {
+		if c := healthcheck.TxnTopicCreatable(s, 3); c.Text != "" {
 			t.Errorf("%s=3 with three brokers: %+v", key, c)
 		}
 	}
@@ -107,7 +108,8 @@ func TestTransactions_WarnLongBeforeIDsRunOut(t *testing.T) {
 		t.Errorf("below half: %+v", got)
 	}
 	got := (&healthcheck.Transactions{Fill: 0.5}).Checks()
-	if len(got) != 1 || got[0].Damage || !strings.Contains(got[0].Reason, "cluster config set transactional.id.expiration.ms") {
+	if len(got) != 1 || got[0].Severity.IsUnhealthy() ||
+		!strings.Contains(got[0].Text, "cluster config set transactional.id.expiration.ms") {
 		t.Errorf("at half: %+v", got)
 	}
 }

@@ -6,38 +6,9 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
-
-// Severity says how a health message affects the cluster's overall health.
-type Severity int
-
-const (
-	// Warning means that nothing is blocked yet, or that a broker of an older version could not be queried.
-	Warning Severity = iota
-	// Unknown means that information is missing, so the cluster is not known to be healthy.
-	Unknown
-	// Problem means that the cluster is not healthy.
-	Problem
-)
-
-// Reason is one health message for the operator, with its severity.
-type Reason struct {
-	Severity Severity
-	Text     string
-}
-
-// Check is the result of one of a broker's self-checks.
-type Check struct {
-	Name   string
-	OK     bool   // OK is false if the broker is not ready, and clients should not be sent to it.
-	Reason string // Reason explains the failure. If OK is true, it is a warning or empty.
-	Damage bool   // Damage, together with OK, means that the broker serves clients but the cluster is not healthy.
-	Cause  Cause  // Cause is the machine-readable finding. Read it through EffectiveCause.
-	// Subject identifies what the check is about, if several brokers can report the same finding. The health report
-	// then shows the finding only once.
-	Subject string
-}
 
 // Cluster is the observed cluster state on which health checks are based. The partitions of a topic must be
 // adjacent in Partitions.
@@ -90,7 +61,8 @@ type Broker struct {
 	// UnadvertisedAddress is an address at which a server replies although no broker advertises it. It is looked up
 	// only if nothing listens at this broker's advertised address.
 	UnadvertisedAddress string
-	Checks              []Check
+	// Checks holds the findings that the broker reports, without the checks that have passed.
+	Checks []finding.Finding
 	// NoController is true if the broker knows of no active controller. Voters is the number of voters in the
 	// metadata quorum.
 	NoController bool

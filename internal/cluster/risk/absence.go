@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -38,14 +39,15 @@ func (m members) hasDiskFault(id kafka.BrokerID) bool {
 func (m members) stores(id kafka.BrokerID) bool { return m.runs(id) && !m.hasDiskFault(id) }
 
 // connectionFindings returns a finding if some brokers refuse new clients.
-func (m members) connectionFindings() []Finding {
+func (m members) connectionFindings() []finding.Finding {
 	ids := m.where(func(x Member) bool { return x.AtConnectionLimit })
 	if len(ids) == 0 {
 		return nil
 	}
-	return []Finding{{Level: Warning, Cause: ConnectionLimit, What: "new clients cannot connect to " + brokers(ids, "and"),
-		Why: "the limit on connections (max.connections) is reached", Advice: "find the client that holds the connections, and restart it",
-		Commands: []string{"holdfast cluster connections"}}}
+	return []finding.Finding{finding.ConnectionLimit.With(finding.Finding{Severity: finding.Warning,
+		Text: "new clients cannot connect to " + brokers(ids, "and"),
+		Why:  "the limit on connections (max.connections) is reached", Fix: "find the client that holds the connections, and restart it",
+		Commands: []string{"holdfast cluster connections"}})}
 }
 
 // whyDown returns a description of the members that are down or have a disk fault, and advice on how to bring

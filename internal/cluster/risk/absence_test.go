@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 )
 
@@ -25,7 +26,7 @@ func TestAssess_FullDisksStopWrites(t *testing.T) {
 		})
 		r := risk.Assess(facts)
 		found := r.Topics[0].Findings
-		if r.ToStop != c.toStop || len(found) != 1 || found[0].Why != c.why || !strings.HasPrefix(found[0].Advice, "free disk space") {
+		if r.ToStop != c.toStop || len(found) != 1 || found[0].Why != c.why || !strings.HasPrefix(found[0].Fix, "free disk space") {
 			t.Errorf("full disks on %v: %+v", c.full, r)
 		}
 		if tally := risk.TallyOf(facts, slices.Values([]*risk.Topic{&facts.Topics[0]})); tally.ToStop != c.toStop {
@@ -35,16 +36,16 @@ func TestAssess_FullDisksStopWrites(t *testing.T) {
 }
 
 func TestAssess_ReportsWhatHealthReports(t *testing.T) {
-	for cause, c := range map[risk.Cause]struct {
+	for cause, c := range map[*finding.Kind]struct {
 		change func(*risk.Cluster, *risk.Topic, *risk.Partition)
-		level  risk.Level
+		level  finding.Severity
 	}{
-		risk.UnreadRecords: {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, risk.Stopped},
-		risk.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true },
-			risk.Warning},
+		finding.UnreadRecords: {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, finding.Stopped},
+		finding.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true },
+			finding.Warning},
 	} {
 		got := risk.Assess(three(c.change)).Topics[0]
-		if got.Level != c.level || len(got.Findings) != 1 || got.Findings[0].Cause != cause {
+		if got.Level != c.level || len(got.Findings) != 1 || got.Findings[0].Kind != cause {
 			t.Errorf("%s: %+v", cause, got)
 		}
 	}
@@ -55,20 +56,20 @@ func TestAssess_DoesNotAdviseStartingABrokerThatRuns(t *testing.T) {
 		c.Members[2].Down, c.Members[2].IsFencedButRunning = true, true
 	})).Topics[0].Findings
 	if len(found) == 0 || found[0].Why != "broker 3 is running, but fenced" ||
-		!strings.HasPrefix(found[0].Advice, "read the log of broker 3") {
+		!strings.HasPrefix(found[0].Fix, "read the log of broker 3") {
 		t.Errorf("%+v", found)
 	}
 }
 
 func TestAssess_AdvisesARestartBeforeANewBroker(t *testing.T) {
 	thirdDown := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[2].Down = true }
-	for cause, c := range map[risk.Cause]risk.Cluster{
-		risk.FewReplicas: with(cluster("a", "b", "c"), ids{1}, thirdDown),
-		risk.SameHost:    with(cluster("a", "b", "c", "a"), ids{1, 4, 2}, thirdDown),
+	for cause, c := range map[*finding.Kind]risk.Cluster{
+		finding.FewReplicas: with(cluster("a", "b", "c"), ids{1}, thirdDown),
+		finding.SameHost:    with(cluster("a", "b", "c", "a"), ids{1, 4, 2}, thirdDown),
 	} {
 		found := risk.Assess(c).Topics[0].Findings
-		at := slices.IndexFunc(found, func(f risk.Finding) bool { return f.Cause == cause })
-		if at < 0 || !strings.HasPrefix(found[at].Advice, "start broker 3") || strings.Contains(found[at].Advice, "another") {
+		at := slices.IndexFunc(found, func(f finding.Finding) bool { return f.Kind == cause })
+		if at < 0 || !strings.HasPrefix(found[at].Fix, "start broker 3") || strings.Contains(found[at].Fix, "another") {
 			t.Errorf("%s: %+v", cause, found)
 		}
 	}

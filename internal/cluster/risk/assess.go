@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -69,12 +70,14 @@ func (m Margin) WithUncertainty(uncertain bool) Margin {
 	return Margin{ToLoss: settle(m.ToLoss), ToStop: settle(m.ToStop)}
 }
 
-func levelOf(findings []Finding, unknown []string) (level Level) {
+func levelOf(findings []finding.Finding, unknown []string) (level finding.Severity) {
 	if len(unknown) > 0 {
-		level = Unknown
+		level = finding.Unknown
 	}
 	for _, f := range findings {
-		level = max(level, f.Level)
+		if f.Severity != finding.Passing {
+			level = max(level, f.Severity)
+		}
 	}
 	return level
 }
@@ -89,9 +92,9 @@ type assessment struct {
 	// majority is the smallest failure that leaves the cluster without an active controller, or nil if it is
 	// unknown.
 	majority        *Failure
-	clusterFindings []Finding // clusterFindings holds the findings that apply to every topic.
-	tierFindings    []Finding // tierFindings holds the findings that apply to every tiered topic.
-	voterFindings   []Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
+	clusterFindings []finding.Finding // clusterFindings holds the findings that apply to every topic.
+	tierFindings    []finding.Finding // tierFindings holds the findings that apply to every tiered topic.
+	voterFindings   []finding.Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
 	unknown         []string
 
 	// cache ensures that partitions with the same replicas, state and settings are assessed only once.
@@ -212,12 +215,13 @@ func (a *assessment) assessPartition(p Partition, how ackMode) *partitionRisk {
 	if linked := a.withBrokenLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
 		s.stops[0] = linked
 		if linked.Count <= 1 {
-			s.weaknesses = append(s.weaknesses, weakness{cause: BrokenLink, exposures: exposures(linked, CanStop, a.domains)})
+			s.weaknesses = append(s.weaknesses,
+				weakness{cause: finding.BrokenLink, exposures: exposures(linked, finding.CanStop, a.domains)})
 		}
 	}
 	if p.RefusesFor != "" {
 		s.stops[0] = alreadyStopped()
-		s.weaknesses = append(s.weaknesses, weakness{cause: UnreadRecords})
+		s.weaknesses = append(s.weaknesses, weakness{cause: finding.UnreadRecords})
 	}
 	if needsController(p) && a.majority != nil {
 		s.stops = append(s.stops, *a.majority)
@@ -275,13 +279,13 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	r.Findings = append(r.Findings, a.floorFindings(t)...)
 	r.Advice = shareGroupAdvice(t)
 	for _, f := range t.ProducerFindings {
-		if f.Level == Safe {
+		if f.Severity == finding.Passing {
 			r.Advice = append(r.Advice, f)
 		} else {
 			r.Findings = append(r.Findings, f)
 		}
 	}
-	slices.SortStableFunc(r.Findings, func(x, y Finding) int { return cmp.Compare(y.Level, x.Level) })
+	finding.Sort(r.Findings)
 	slices.SortStableFunc(r.Loses, mildestFirst)
 	slices.SortStableFunc(r.Stops, mildestFirst)
 	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.WithUncertainty(len(r.Unknown)+len(a.unknown) > 0)
@@ -290,10 +294,10 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 
 // forMirror replaces the advice and removes the commands of retention findings if the topic is a mirror, because a
 // mirror rejects those commands.
-func forMirror(t *Topic, found []Finding) []Finding {
+func forMirror(t *Topic, found []finding.Finding) []finding.Finding {
 	for i := range found {
-		if f := &found[i]; t.IsMirror && f.Cause == NearRetention {
-			f.Advice, f.Commands = "get the group's consumers going, or keep the records for longer at the mirror's source", nil
+		if f := &found[i]; t.IsMirror && f.Kind == finding.NearRetention {
+			f.Fix, f.Commands = "get the group's consumers going, or keep the records for longer at the mirror's source", nil
 		}
 	}
 	return found

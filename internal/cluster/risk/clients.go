@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -34,17 +35,17 @@ func ackModeOf(t *Topic) (how ackMode, unknown []string) {
 	return how, unknown
 }
 
-func settingFindings(t *Topic, how ackMode) (list []Finding) {
+func settingFindings(t *Topic, how ackMode) (list []finding.Finding) {
 	if how.lostOn == PowerCut {
-		list = append(list, Finding{Level: CanLose, Cause: PageCache,
-			What:     "acknowledged records are lost if all replicas in sync lose power together",
+		list = append(list, finding.PageCache.With(finding.Finding{
+			Text:     "acknowledged records are lost if all replicas in sync lose power together",
 			Why:      "with durability=page-cache a write is acknowledged before it is on disk",
-			Commands: []string{alterCommand(t.Name, "durability", "fsync")}})
+			Commands: []string{alterCommand(t.Name, "durability", "fsync")}}))
 	}
 	if how.leaderOnly && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return len(p.Replicas) > 1 }) {
-		f := Finding{Level: CanLose, Cause: WeakAcks, What: "records acknowledged with acks=1 are lost if their leader stops",
+		f := finding.WeakAcks.With(finding.Finding{Text: "records acknowledged with acks=1 are lost if their leader stops",
 			Why:      "with acks.policy=" + t.AcksPolicy + " the leader answers before its followers have the record",
-			Commands: []string{alterCommand(t.Name, "acks.policy", "upgrade")}}
+			Commands: []string{alterCommand(t.Name, "acks.policy", "upgrade")}})
 		if who := clientsWithAcks(t.Writers, 1); who != "" {
 			f.Why += "; acks=1 was used by " + who
 		}
@@ -53,15 +54,16 @@ func settingFindings(t *Topic, how ackMode) (list []Finding) {
 	return list
 }
 
-func producerFindings(t *Topic) []Finding {
+func producerFindings(t *Topic) []finding.Finding {
 	who := clientsWithAcks(t.Writers, 0)
 	if who == "" || t.AcksPolicy == "reject" {
 		return nil
 	}
-	return []Finding{{Level: Warning, Cause: NoAcks, What: "records sent with acks=0 can be lost, and their producer never learns of it",
-		Why: "acks=0 was used by " + who, Advice: "set acks=all there; then have the topic refuse acks=0 and acks=1" +
-			clientFixes(t.Writers),
-		Commands: []string{alterCommand(t.Name, "acks.policy", "reject")}}}
+	return []finding.Finding{
+		finding.NoAcks.With(finding.Finding{Text: "records sent with acks=0 can be lost, and their producer never learns of it",
+			Why: "acks=0 was used by " + who, Fix: "set acks=all there; then have the topic refuse acks=0 and acks=1" +
+				clientFixes(t.Writers),
+			Commands: []string{alterCommand(t.Name, "acks.policy", "reject")}})}
 }
 
 // clientFixes returns advice with one sentence for each client library that has produced with acks=0.
@@ -141,7 +143,7 @@ func suggestedRetention(t *Topic) retention {
 
 // consumerFindings returns the findings about groups that have lost unread records to retention or are about to, up
 // to three per group.
-func consumerFindings(t *Topic) (list []Finding) {
+func consumerFindings(t *Topic) (list []finding.Finding) {
 	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b GroupPosition) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
@@ -156,7 +158,7 @@ func consumerFindings(t *Topic) (list []Finding) {
 	return list
 }
 
-func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []Finding) {
+func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []finding.Finding) {
 	var expired, old, large []kafka.PartitionIndex
 	var missed kafka.Offset
 	for _, r := range readers {
@@ -171,8 +173,8 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 		}
 	}
 	name := "group " + strconv.QuoteToGraphic(readers[0].Group)
-	near := Finding{Level: Warning, Cause: NearRetention, What: "retention is about to delete records that " + name + " has not read",
-		Advice: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"}
+	near := finding.NearRetention.With(finding.Finding{Text: "retention is about to delete records that " + name + " has not read",
+		Fix: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"})
 	if len(old) > 0 {
 		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, units.Millis(t.RetentionMs))
 		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", units.ExactMillis(enough.ms))}, old
@@ -185,10 +187,10 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 	}
 	if len(expired) > 0 {
 		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--yes")
-		list = append(list, Finding{Level: Warning, Cause: BehindRetention, Partitions: expired, Commands: []string{seek.String()},
-			What:   name + " has missed records, and can skip those that are left when it starts",
-			Why:    units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
-			Advice: "stop the group's consumers, and reset its offsets to the oldest record that is left"})
+		list = append(list, finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{seek.String()},
+			Text: name + " has missed records, and can skip those that are left when it starts",
+			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
+			Fix:  "stop the group's consumers, and reset its offsets to the oldest record that is left"}))
 	}
 	return list
 }

@@ -20,6 +20,7 @@
 //	facts.go            the input of an assessment
 //	image.go            building the input from a broker's metadata
 //	report.go           the output of an assessment
+//	json.go             the findings in the doctor's JSON
 //	local.go            the report for clusters whose brokers all run on loopback
 //	assess.go           Assess
 //	tally.go            only the numbers of an assessment, for metrics

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -27,12 +28,12 @@ type Cluster struct {
 	// be obtained. It does not affect any Margin.
 	UnknownOfClients []string
 	// BackupFindings holds the findings about the backup archive, which apply to every topic.
-	BackupFindings []Finding
+	BackupFindings []finding.Finding
 	// TierFindings holds the findings that apply to every tiered topic, and to no other topic.
-	TierFindings []Finding
+	TierFindings []finding.Finding
 	// ProducerFindings holds the findings about clients whose topic is unknown, deleted or missing. They
 	// do not affect any topic's level.
-	ProducerFindings []Finding
+	ProducerFindings []finding.Finding
 }
 
 // Member describes a broker or a controller of the cluster.
@@ -88,10 +89,10 @@ type Topic struct {
 	// the source.
 	IsMirror bool
 	// MirrorFindings holds the findings about the mirror link that copies this topic, or formerly did.
-	MirrorFindings []Finding
-	// ProducerFindings holds the findings about the topic's producers. Findings with the level Safe are reported as
+	MirrorFindings []finding.Finding
+	// ProducerFindings holds the findings about the topic's producers. Findings with the severity Passing are reported as
 	// advice.
-	ProducerFindings []Finding
+	ProducerFindings []finding.Finding
 }
 
 // Partition is a partition's state as recorded in the metadata.

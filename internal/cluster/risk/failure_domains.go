@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -33,14 +34,14 @@ func (m members) where(is func(Member) bool) (ids []kafka.BrokerID) {
 
 // failureDomain is a host or a rack with several members, which can fail together.
 type failureDomain struct {
-	cause   Cause // cause is SameHost or SameRack.
+	cause   *finding.Kind // cause is SameHost or SameRack.
 	name    string
 	members []kafka.BrokerID
 }
 
 // domainNoun returns "host" for SameHost, and "rack" otherwise.
-func domainNoun(cause Cause) string {
-	if cause == SameHost {
+func domainNoun(cause *finding.Kind) string {
+	if cause == finding.SameHost {
 		return "host"
 	}
 	return "rack"
@@ -49,7 +50,7 @@ func domainNoun(cause Cause) string {
 // failureDomains returns all hosts and racks with more than one member, hosts first. Members share a host if
 // their addresses or their machine names say so. A domain with exactly the members of an earlier one is omitted.
 func (m members) failureDomains() (list []failureDomain) {
-	add := func(cause Cause, nameOf func(Member) string) {
+	add := func(cause *finding.Kind, nameOf func(Member) string) {
 		byName := map[string][]kafka.BrokerID{}
 		for id, x := range m {
 			byName[nameOf(x)] = append(byName[nameOf(x)], id)
@@ -62,23 +63,23 @@ func (m members) failureDomains() (list []failureDomain) {
 			}
 		}
 	}
-	add(SameHost, func(x Member) string { return x.Host })
-	add(SameHost, func(x Member) string { return x.Machine })
-	add(SameRack, func(x Member) string { return x.Rack })
+	add(finding.SameHost, func(x Member) string { return x.Host })
+	add(finding.SameHost, func(x Member) string { return x.Machine })
+	add(finding.SameRack, func(x Member) string { return x.Rack })
 	return list
 }
 
 // exposure is a single broker, host or rack whose failure is enough to lose records or stop writes.
 type exposure struct {
-	level  Level // level is CanLose or CanStop.
-	later  bool  // later is true if records are lost only after other replicas have dropped out of the ISR.
-	cause  Cause // cause is SameHost or SameRack, or "" for a single broker.
+	level  finding.Severity // level is CanLose or CanStop.
+	later  bool             // later is true if records are lost only after other replicas have dropped out of the ISR.
+	cause  *finding.Kind    // cause is SameHost or SameRack, or nil for a single broker.
 	name   string
 	broker kafka.BrokerID
 }
 
 // exposures returns the single brokers, hosts or racks whose failure amounts to the failure `f`.
-func exposures(f Failure, level Level, places []failureDomain) (list []exposure) {
+func exposures(f Failure, level finding.Severity, places []failureDomain) (list []exposure) {
 	switch f.Count {
 	case 0:
 	case 1:
@@ -96,14 +97,14 @@ func exposures(f Failure, level Level, places []failureDomain) (list []exposure)
 }
 
 // describeWorst returns a sentence that describes the effect of the worst exposures in `list`, and their level.
-func describeWorst(list []exposure) (what string, level Level) {
+func describeWorst(list []exposure) (what string, level finding.Severity) {
 	worst := slices.MaxFunc(list, func(a, b exposure) int { return a.rank() - b.rank() })
 	var ids []kafka.BrokerID
 	var names []string
 	for _, e := range list {
 		switch {
 		case e.rank() != worst.rank():
-		case e.cause == "":
+		case e.cause == nil:
 			ids = append(ids, e.broker)
 		default:
 			names = append(names, domainNoun(e.cause)+" "+e.name)
@@ -116,19 +117,19 @@ func describeWorst(list []exposure) (what string, level Level) {
 	}
 	who := joinNames(names, "or")
 	switch {
-	case worst.level == CanStop:
-		return "writes stop if " + who + " goes down", CanStop
+	case worst.level == finding.CanStop:
+		return "writes stop if " + who + " goes down", finding.CanStop
 	case worst.later:
-		return "acknowledged records are lost if " + who + " is lost while no replica elsewhere is in sync", CanLose
+		return "acknowledged records are lost if " + who + " is lost while no replica elsewhere is in sync", finding.CanLose
 	}
-	return "acknowledged records are lost if " + who + " is lost", CanLose
+	return "acknowledged records are lost if " + who + " is lost", finding.CanLose
 }
 
 // rank orders exposures by severity: stopped writes, then a loss that requires replicas to fall out of sync first,
 // then an immediate loss.
 func (e exposure) rank() int {
 	switch {
-	case e.level == CanStop:
+	case e.level == finding.CanStop:
 		return 0
 	case e.later:
 		return 1

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
@@ -23,12 +24,12 @@ func protectionOf(t *Topic) config.Protection {
 }
 
 // floorFindings returns a finding if the topic is below the cluster's floor for topics.
-func (a *assessment) floorFindings(t *Topic) []Finding {
+func (a *assessment) floorFindings(t *Topic) []finding.Finding {
 	if a.floor.IsOff() {
 		return nil
 	}
 	has := protectionOf(t)
-	f := Finding{Level: Warning, Cause: BelowFloor, What: "the topic is below the cluster's floor", Why: a.floor.Shortfall(has)}
+	f := finding.BelowFloor.With(finding.Finding{Text: "the topic is below the cluster's floor", Why: a.floor.Shortfall(has)})
 	if f.Why == "" {
 		return nil
 	}
@@ -39,7 +40,7 @@ func (a *assessment) floorFindings(t *Topic) []Finding {
 	if has.Replicas < replicas {
 		f.Commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", replicas).String(), awaitHealth}
 		if lacking := replicas - len(a.members.where(holdsPartitions)); lacking > 0 {
-			f.Advice = "start " + units.Plural(lacking, "more broker")
+			f.Fix = "start " + units.Plural(lacking, "more broker")
 		}
 	}
 	if has.MinISR < a.floor.MinISR {
@@ -51,5 +52,5 @@ func (a *assessment) floorFindings(t *Topic) []Finding {
 	if has.Acks < a.floor.Acks {
 		f.Commands = append(f.Commands, alterCommand(t.Name, config.AcksPolicyKey, a.floor.Acks))
 	}
-	return []Finding{f}
+	return []finding.Finding{f}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
 )
@@ -24,7 +25,7 @@ func TestAssess_ListsTopicsBelowTheFloor(t *testing.T) {
 		facts := with(cluster("a", "b", "c"), ids{1, 2, 3})
 		facts.Floor = c.floor
 		found, got := risk.Assess(facts).Topics[0].Findings, ""
-		if at := slices.IndexFunc(found, func(f risk.Finding) bool { return f.Cause == risk.BelowFloor }); at >= 0 {
+		if at := slices.IndexFunc(found, func(f finding.Finding) bool { return f.Kind == finding.BelowFloor }); at >= 0 {
 			got = strings.Join(found[at].Commands, "; ")
 		}
 		if got != c.commands || (got == "") != (len(found) == 0) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -40,11 +41,12 @@ func (a *assessment) explainBrokenLink(ids []kafka.BrokerID) (why, advice string
 
 // voterLinkFinding returns the finding for a broken link that leaves the voters with no majority, or with a
 // majority that one failure would end.
-func (a *assessment) voterLinkFinding(f Failure, up []kafka.BrokerID) Finding {
-	found := Finding{Level: Stopped, Cause: BrokenLink, What: "writes are stopped", Commands: []string{awaitHealth}}
+func (a *assessment) voterLinkFinding(f Failure, up []kafka.BrokerID) finding.Finding {
+	found := finding.BrokenLink.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped",
+		Commands: []string{awaitHealth}})
 	if f.Count > 0 {
-		found.What, found.Level = describeWorst(exposures(f, CanStop, a.domains))
+		found.Text, found.Severity = describeWorst(exposures(f, finding.CanStop, a.domains))
 	}
-	found.Why, found.Advice = a.explainBrokenLink(up)
+	found.Why, found.Fix = a.explainBrokenLink(up)
 	return found
 }

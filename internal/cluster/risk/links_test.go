@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 )
@@ -26,8 +27,8 @@ func TestAssess_CountsLinks(t *testing.T) {
 		c.Broken = x.broken
 		r, said := risk.Assess(c), ""
 		for _, f := range r.Summary() {
-			if f.Cause == risk.BrokenLink {
-				said += fmt.Sprintln(f.What+":", f.Why)
+			if f.Kind == finding.BrokenLink {
+				said += fmt.Sprintln(f.Text+":", f.Why)
 			}
 		}
 		if r.ToStop != x.toStop || !strings.Contains(said, x.finding) || x.finding == "" && said != "" {

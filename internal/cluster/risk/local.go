@@ -1,6 +1,10 @@
 package risk
 
-import "slices"
+import (
+	"slices"
+
+	"holdfast/internal/cluster/finding"
+)
 
 // LocalText is the note to show in place of the finding that WithoutLocalhost removes.
 const LocalText = "All brokers run on one machine, which is fine for development. If that machine is lost, so are the records"
@@ -33,7 +37,8 @@ func (t *TopicReport) WithoutLocalhost() (rest TopicReport, isLocal bool) {
 	return rest, isLocal
 }
 
-func withoutLocal(all []Finding) (rest []Finding, found bool) {
-	rest = slices.DeleteFunc(slices.Clone(all), func(f Finding) bool { return f.isLocal })
+func withoutLocal(all []finding.Finding) (rest []finding.Finding, found bool) {
+	isLocal := func(f finding.Finding) bool { return f.Kind == finding.SameHost && f.Subject == Localhost }
+	rest = slices.DeleteFunc(slices.Clone(all), isLocal)
 	return rest, len(rest) < len(all)
 }

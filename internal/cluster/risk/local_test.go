@@ -3,6 +3,7 @@ package risk_test
 import (
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 )
 
@@ -12,19 +13,19 @@ func TestApartFromMachine_HidesNothingElse(t *testing.T) {
 	for name, x := range map[string]struct {
 		cluster risk.Cluster
 		isLocal bool
-		level   risk.Level
+		level   finding.Severity
 	}{
-		"defaults":     {with(local, ids{1, 2, 3}), true, risk.Safe},
-		"one replica":  {with(local, ids{1}), true, risk.CanLose},
-		"a doubt":      {with(local, ids{1, 2, 3}, unknown), true, risk.Unknown},
-		"a named host": {with(cluster("a", "a", "a"), ids{1, 2, 3}), false, risk.CanLose},
+		"defaults":     {with(local, ids{1, 2, 3}), true, finding.Safe},
+		"one replica":  {with(local, ids{1}), true, finding.CanLose},
+		"a doubt":      {with(local, ids{1, 2, 3}, unknown), true, finding.Unknown},
+		"a named host": {with(cluster("a", "a", "a"), ids{1, 2, 3}), false, finding.CanLose},
 	} {
 		whole := risk.Assess(x.cluster)
 		rest, isLocal := whole.WithoutLocalhost()
 		if isLocal != x.isLocal || rest.Level != x.level || rest.Topics[0].Level != x.level {
 			t.Errorf("%s: local %t, %+v", name, isLocal, rest)
 		}
-		if whole.Level != risk.CanLose || whole.Topics[0].Level != risk.CanLose {
+		if whole.Level != finding.CanLose || whole.Topics[0].Level != finding.CanLose {
 			t.Errorf("%s: the whole report has changed: %+v", name, whole)
 		}
 	}

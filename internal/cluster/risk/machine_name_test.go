@@ -5,22 +5,23 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 )
 
 func TestAssess_MachineNamesShowWhichContainersShareAHost(t *testing.T) {
 	for _, c := range []struct {
 		hosts, machines string
-		level           risk.Level
+		level           finding.Severity
 		says            string
 	}{
-		{"a,b,c", "n1,n1,n1", risk.CanLose, "lost if host n1 is lost"},
-		{"a,b,c", "n1,n1,n2", risk.CanLose, "host n1"},
-		{"a,b,c,d", "n1,n1,n2,n3", risk.CanLose, "--to 1,3,4"},
-		{"a,b,c", "n1,n2,n3", risk.Safe, "different values of machine.name"},
-		{"a,b,c", ",,", risk.Safe, "in containers, set machine.name"},
-		{"a,b,c", "n1,n2,", risk.Unknown, "machine.name is not known of broker 3"},
-		{"a,a,a", "n1,n2,n3", risk.CanLose, "lost if host a is lost"},
+		{"a,b,c", "n1,n1,n1", finding.CanLose, "lost if host n1 is lost"},
+		{"a,b,c", "n1,n1,n2", finding.CanLose, "host n1"},
+		{"a,b,c,d", "n1,n1,n2,n3", finding.CanLose, "--to 1,3,4"},
+		{"a,b,c", "n1,n2,n3", finding.Safe, "different values of machine.name"},
+		{"a,b,c", ",,", finding.Safe, "in containers, set machine.name"},
+		{"a,b,c", "n1,n2,", finding.Unknown, "machine.name is not known of broker 3"},
+		{"a,a,a", "n1,n2,n3", finding.CanLose, "lost if host a is lost"},
 	} {
 		facts := cluster(strings.Split(c.hosts, ",")...)
 		for i, name := range strings.Split(c.machines, ",") {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -35,7 +36,7 @@ func (t *Topic) waitsFor(group string) bool {
 // missedFindings returns a finding for each group that has missed records. It omits groups with a committed offset
 // that is still below a log start offset, because their BehindRetention finding says the same and names the first
 // step.
-func missedFindings(t *Topic) (list []Finding) {
+func missedFindings(t *Topic) (list []finding.Finding) {
 	isBehind := map[string]bool{}
 	for _, r := range t.Readers {
 		isBehind[r.Group] = isBehind[r.Group] || r.Committed < r.Start
@@ -44,14 +45,14 @@ func missedFindings(t *Topic) (list []Finding) {
 		if isBehind[m.Group] {
 			continue
 		}
-		f := Finding{Level: Warning, Cause: MissedRecords, What: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
+		f := finding.MissedRecords.With(finding.Finding{Text: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
 			Why: units.PluralAs(m.Offsets, "offset was", "offsets were") + " not committed in time (" +
 				strings.Join(m.Causes, ", ") + ")",
-			Advice:   fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
-			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}}
+			Fix:      fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
+			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}})
 		if len(m.Seeks) > 0 {
 			f.Why += ", and it may have skipped records that are still there"
-			f.Advice, f.Commands = "stop the group's consumers, go back, and then accept the rest", slices.Concat(m.Seeks, f.Commands)
+			f.Fix, f.Commands = "stop the group's consumers, go back, and then accept the rest", slices.Concat(m.Seeks, f.Commands)
 		}
 		list = append(list, f)
 	}
@@ -77,18 +78,18 @@ func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
 
 // adjustForGroupRetention adapts the retention findings about one group to whether the group is, or could be,
 // listed in retention.groups. `names` is the result of suggestedGroups.
-func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, found []Finding) (list []Finding) {
+func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, found []finding.Finding) (list []finding.Finding) {
 	group := readers[0].Group
 	for _, f := range found {
 		switch {
-		case t.waitsFor(group) && f.Cause == NearRetention:
+		case t.waitsFor(group) && f.Kind == finding.NearRetention:
 			continue
 		// A group in retention.groups resumes at the log start offset regardless of auto.offset.reset, so it cannot
 		// skip the remaining records.
 		case t.waitsFor(group):
-			f.What = "group " + strconv.QuoteToGraphic(group) + " has missed records"
-		case f.Cause == NearRetention && slices.Contains(names, group):
-			f.Advice += ", or have retention wait for the group"
+			f.Text = "group " + strconv.QuoteToGraphic(group) + " has missed records"
+		case f.Kind == finding.NearRetention && slices.Contains(names, group):
+			f.Fix += ", or have retention wait for the group"
 			f.Commands = append(f.Commands, alterCommand(t.Name, "retention.groups", strings.Join(names, ",")))
 		}
 		list = append(list, f)
@@ -101,7 +102,7 @@ func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, 
 
 // maxWaitFindings returns a warning if a group in retention.groups has unread records whose age is approaching
 // retention.groups.max.ms.
-func maxWaitFindings(t *Topic, readers []GroupPosition) []Finding {
+func maxWaitFindings(t *Topic, readers []GroupPosition) []finding.Finding {
 	var old []kafka.PartitionIndex
 	for _, r := range readers {
 		if r.isNearAgeLimit(t) && r.Oldest.Milliseconds() > AgeOfWarning(t.Waiting.MaxMs) {
@@ -111,8 +112,8 @@ func maxWaitFindings(t *Topic, readers []GroupPosition) []Finding {
 	if len(old) == 0 {
 		return nil
 	}
-	return []Finding{{Level: Warning, Cause: NearRetention, Partitions: old, Advice: "get the group's consumers going",
-		What: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
+	return []finding.Finding{finding.NearRetention.With(finding.Finding{Partitions: old, Fix: "get the group's consumers going",
+		Text: "retention is about to stop waiting for group " + strconv.QuoteToGraphic(readers[0].Group),
 		Why: fmt.Sprintf("records are older than %.0f %% of retention.groups.max.ms, which is %s", 100*warningAt,
-			units.Millis(t.Waiting.MaxMs))}}
+			units.Millis(t.Waiting.MaxMs))})}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -19,7 +20,7 @@ var awaitHealth = shell.Holdfast("cluster health").With("--wait", "10m").String(
 
 // weakness is a reason why a single failure would lose records of a partition or stop its writes.
 type weakness struct {
-	cause Cause
+	cause *finding.Kind
 	// exposures lists the single failures that would do harm. It is empty if writes are already stopped.
 	exposures []exposure
 	// target is a replica assignment without this weakness. It is nil if there is none, or if a reassignment would
@@ -31,9 +32,9 @@ type weakness struct {
 // default durability and acks settings. Other settings get their own findings.
 func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
 	for _, f := range losses(p, defaultAckMode) {
-		list = append(list, exposures(f, CanLose, a.domains)...)
+		list = append(list, exposures(f, finding.CanLose, a.domains)...)
 	}
-	return append(list, exposures(among.tooFewInSync(p), CanStop, a.domains)...)
+	return append(list, exposures(among.tooFewInSync(p), finding.CanStop, a.domains)...)
 }
 
 // exposuresWhenHealthy returns the single failures that would harm a partition with these replicas even if all of
@@ -51,13 +52,13 @@ func (a *assessment) weaknesses(p Partition) (list []weakness) {
 	for _, e := range lasting {
 		cause := e.cause
 		switch {
-		case cause != "":
+		case cause != nil:
 		case len(p.Replicas) < enoughReplicas:
-			cause = FewReplicas
-		case e.level == CanLose:
-			cause = LowMinISR
+			cause = finding.FewReplicas
+		case e.level == finding.CanLose:
+			cause = finding.LowMinISR
 		default:
-			cause = HighMinISR
+			cause = finding.HighMinISR
 		}
 		at := slices.IndexFunc(list, func(f weakness) bool { return f.cause == cause })
 		if at < 0 {
@@ -68,19 +69,19 @@ func (a *assessment) weaknesses(p Partition) (list []weakness) {
 	passing := slices.DeleteFunc(a.exposuresOf(p, a.members), func(e exposure) bool { return slices.Contains(lasting, e) })
 	switch {
 	case a.members.tooFewInSync(p).Count == 0:
-		list = append(list, weakness{cause: OutOfSync})
-		if slices.ContainsFunc(passing, func(e exposure) bool { return e.level == CanLose }) {
-			list = append(list, weakness{cause: OutOfSync, exposures: passing})
+		list = append(list, weakness{cause: finding.OutOfSync})
+		if slices.ContainsFunc(passing, func(e exposure) bool { return e.level == finding.CanLose }) {
+			list = append(list, weakness{cause: finding.OutOfSync, exposures: passing})
 		}
 	case len(passing) > 0:
-		list = append(list, weakness{cause: OutOfSync, exposures: passing})
+		list = append(list, weakness{cause: finding.OutOfSync, exposures: passing})
 	}
 	return list
 }
 
 // weakPartitions groups the partitions of a topic that have the same kind of weakness.
 type weakPartitions struct {
-	cause      Cause
+	cause      *finding.Kind
 	stopped    bool
 	exposures  []exposure
 	partitions []Partition
@@ -106,10 +107,10 @@ func addWeaknesses(list []weakPartitions, more []weakness, p Partition) []weakPa
 }
 
 // finding turns a weakness of some partitions into a Finding with explanation, advice and commands.
-func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
-	f := Finding{Cause: x.cause, Level: Stopped, What: "writes are stopped"}
+func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
+	f := x.cause.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped"})
 	if !x.stopped {
-		f.What, f.Level = describeWorst(x.exposures)
+		f.Text, f.Severity = describeWorst(x.exposures)
 	}
 	if len(x.partitions) < len(t.Partitions) {
 		for _, p := range x.partitions {
@@ -119,35 +120,35 @@ func (a *assessment) finding(t *Topic, x weakPartitions) Finding {
 	first := slices.MinFunc(x.partitions, func(p, q Partition) int { return len(p.Replicas) - len(q.Replicas) })
 	factor := len(first.Replicas)
 	switch x.cause {
-	case FewReplicas:
+	case finding.FewReplicas:
 		f.Why = fmt.Sprintf("each record has only %s", units.Plural(factor, "copy"))
 		if factor > 1 {
 			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
 		}
-		f.Advice, f.Commands = a.addReplicasFix(t, x)
-	case LowMinISR:
+		f.Fix, f.Commands = a.addReplicasFix(t, x)
+	case finding.LowMinISR:
 		f.Why = "with min.insync.replicas=1 the last replica in sync acknowledges alone"
 		f.Commands = []string{setMinISR(t.Name, factor)}
-	case HighMinISR:
+	case finding.HighMinISR:
 		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, factor)
 		f.Commands = []string{setMinISR(t.Name, factor)}
 		if a.floor.MinISR > Majority(factor) { // The floor would refuse that min ISR.
 			f.Commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", first.MinISR+1).String()}
 		}
-	case BrokenLink:
-		f.Why, f.Advice = a.explainBrokenLink(first.Replicas)
+	case finding.BrokenLink:
+		f.Why, f.Fix = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}
-	case OutOfSync:
-		f.Why, f.Advice = a.explainOutOfSync(x.partitions)
+	case finding.OutOfSync:
+		f.Why, f.Fix = a.explainOutOfSync(x.partitions)
 		f.Commands = []string{awaitHealth}
-	case UnreadRecords:
+	case finding.UnreadRecords:
 		f.Why = "a disk is nearly full, and the topic keeps its records for " + first.RefusesFor
-		f.Advice = "let the group read the records, or free disk space"
+		f.Fix = "let the group read the records, or free disk space"
 	default:
 		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", factor, domainNoun(x.cause),
 			first.MinISR)
 		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
-			f.Advice = a.spreadAdvice(x) + "; the doctor then names the replicas to reassign"
+			f.Fix = a.spreadAdvice(x) + "; the doctor then names the replicas to reassign"
 		}
 	}
 	return f
@@ -166,7 +167,7 @@ func (a *assessment) addReplicasFix(t *Topic, x weakPartitions) (advice string, 
 	// The short `topic alter` command gives every partition three replicas. It is rack-aware, but ignores shared
 	// hosts.
 	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughReplicas).String()}
-	sharesHosts := slices.ContainsFunc(a.domains, func(p failureDomain) bool { return p.cause == SameHost })
+	sharesHosts := slices.ContainsFunc(a.domains, func(p failureDomain) bool { return p.cause == finding.SameHost })
 	if exact := reassignCommands(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
 		commands = exact
 	}
@@ -220,7 +221,7 @@ func (a *assessment) explainOutOfSync(partitions []Partition) (why, advice strin
 
 // tempDirFindings returns a finding if some partition of the topic has all its complete replicas in temporary data
 // directories.
-func (m members) tempDirFindings(t *Topic) []Finding {
+func (m members) tempDirFindings(t *Topic) []finding.Finding {
 	lasts := func(id kafka.BrokerID) bool { return !m[id].Temporary }
 	isExposed := func(p Partition) bool {
 		return len(p.ISR) > 0 && !slices.ContainsFunc(p.ISR, lasts) && !slices.ContainsFunc(p.ELR, lasts)
@@ -228,16 +229,17 @@ func (m members) tempDirFindings(t *Topic) []Finding {
 	if !slices.ContainsFunc(t.Partitions, isExposed) {
 		return nil
 	}
-	return []Finding{{Level: CanLose, Cause: TemporaryDirs, What: "acknowledged records can be lost if the machines boot together",
-		Why: "log.dirs is a temporary directory, in memory or without a volume on " +
-			brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
-		Advice: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"}}
+	return []finding.Finding{
+		finding.TemporaryDirs.With(finding.Finding{Text: "acknowledged records can be lost if the machines boot together",
+			Why: "log.dirs is a temporary directory, in memory or without a volume on " +
+				brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
+			Fix: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"})}
 }
 
 // singleDomainFinding returns the finding for a host or rack that contains the whole cluster.
-func singleDomainFinding(p failureDomain) Finding {
-	what, level := describeWorst([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
-	return Finding{Level: level, Cause: p.cause, What: what, isLocal: p.cause == SameHost && p.name == Localhost,
-		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), domainNoun(p.cause)),
-		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", domainNoun(p.cause))}
+func singleDomainFinding(p failureDomain) finding.Finding {
+	what, level := describeWorst([]exposure{{level: finding.CanLose, cause: p.cause, name: p.name}})
+	return p.cause.With(finding.Finding{Severity: level, Text: what, Subject: p.name,
+		Why: fmt.Sprintf("all %d brokers share this %s", len(p.members), domainNoun(p.cause)),
+		Fix: fmt.Sprintf("for records that matter, spread the brokers over three %ss", domainNoun(p.cause))})
 }

@@ -6,105 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/units"
-	"holdfast/internal/protocol/kafka"
 )
 
-// Level is the severity of a risk. A topic or cluster has the highest level of its findings.
-type Level int
-
-// These are the values of Level, in increasing severity.
-const (
-	Safe    Level = iota
-	Unknown       // Some information could not be obtained.
-	Warning       // Records can be missed, but the guarantee for acknowledged records holds.
-	CanStop       // A single failure would stop writes.
-	Stopped       // Writes are currently stopped.
-	CanLose       // A single failure can lose an acknowledged record.
-)
-
-var levelNames = [...]string{"safe", "unknown", "warning", "can stop", "stopped", "can lose"}
-
-// Levels returns all levels, from the best to the worst.
-func Levels() []Level { return []Level{Safe, Unknown, Warning, CanStop, Stopped, CanLose} }
-
-// String returns the level's name, such as "can lose".
-func (l Level) String() string { return levelNames[l] }
-
-// MarshalText implements encoding.TextMarshaler.
-func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
-
-// Cause is the machine-readable category of a Finding.
-type Cause string
-
-// These are the values of Cause.
-const (
-	FewReplicas            Cause = "few-copies"
-	LowMinISR              Cause = "low-min-isr"
-	HighMinISR             Cause = "high-min-isr"
-	SameHost               Cause = "same-host"
-	SameRack               Cause = "same-rack"
-	OutOfSync              Cause = "out-of-sync"
-	PageCache              Cause = "page-cache"
-	BelowFloor             Cause = "below-floor"
-	TemporaryDirs          Cause = "temporary-directories"
-	WeakAcks               Cause = "weak-acks"
-	NoAcks                 Cause = "no-acks"
-	NoIdempotence          Cause = "no-idempotence"
-	DroppedRecords         Cause = "dropped-records"
-	FailedSends            Cause = "failed-sends"
-	MissingTopic           Cause = "missing-topic"
-	NearRetention          Cause = "near-retention"
-	BehindRetention        Cause = "behind-retention"
-	UnreadRecords          Cause = "unread-records"
-	MissedRecords          Cause = "missed-records"
-	NoDeadLetters          Cause = "no-dead-letters"
-	DeadLetterTopicMissing Cause = "dead-letters-missing"
-	DeadLettersWait        Cause = "dead-letters-wait"
-	DeadLettersExpired     Cause = "dead-letters-expired"
-	StuckShareGroup        Cause = "stuck-queue"
-	LocksExpire            Cause = "locks-expire"
-	NoBackoff              Cause = "no-pause"
-	FewVoters              Cause = "few-voters"
-	VotersTogether         Cause = "voters-together"
-	VotersDown             Cause = "voters-down"
-	BrokenLink             Cause = "broken-link"
-	ConnectionLimit        Cause = "connection-limit"
-	MirrorBehind           Cause = "mirror-behind"
-	MirrorDiffers          Cause = "mirror-differs"
-	MirrorNotTiered        Cause = "mirror-not-tiered"
-	LateWrites             Cause = "late-writes"
-	HeldRetention          Cause = "held-retention"
-
-	BackupBehind     Cause = "backup-behind"
-	BackupSharesDisk Cause = "backup-shares-disk"
-
-	BackupLifecycleRule Cause = "backup-lifecycle-rule"
-	BackupRetrievalFees Cause = "backup-retrieval-fees"
-	BackupTokenExpires  Cause = "backup-token-expires"
-	TierUnversioned     Cause = "tier-unversioned"
-	TierRulesUnchecked  Cause = "tier-rules-unchecked"
-	TierEvictionStuck   Cause = "tier-eviction-stuck"
-	TierRetentionStuck  Cause = "tier-retention-stuck"
-	TierUnreadable      Cause = "tier-unreadable"
-	TierNearLimit       Cause = "tier-near-limit"
-	TierNeverEvicts     Cause = "tier-never-evicts"
-	TierScrubTooSlow    Cause = "tier-scrub-too-slow"
-)
-
-// Finding describes one risk and how to fix it.
-type Finding struct {
-	Level Level  `json:"level"`
-	Cause Cause  `json:"cause"`
-	What  string `json:"what"` // What says which failure has which effect.
-	Why   string `json:"why"`
-	// Advice describes manual steps for which there is no command. They come before the Commands.
-	Advice   string   `json:"advice,omitempty"`
-	Commands []string `json:"commands,omitempty"`
-	// Partitions lists the affected partitions. It is empty if the finding applies to the whole topic.
-	Partitions []kafka.PartitionIndex `json:"partitions,omitempty"`
-
-	isLocal bool // isLocal is true for the finding that the whole cluster runs on loopback.
+// Levels returns the severities that the verdict on a topic or a cluster can have, from the best to the worst.
+func Levels() []finding.Severity {
+	return []finding.Severity{finding.Safe, finding.Unknown, finding.Warning, finding.CanStop, finding.Stopped, finding.CanLose}
 }
 
 // NotKnown is the value of a Margin field that could not be determined.
@@ -150,42 +58,42 @@ func (m Margin) StopText() string {
 
 // TopicReport is the risk assessment of one topic.
 type TopicReport struct {
-	Name  string `json:"topic"`
-	Level Level  `json:"level"`
+	Name  string           `json:"topic"`
+	Level finding.Severity `json:"level"`
 	Margin
 	// Loses lists the smallest failures that lose an acknowledged record. Stops lists the smallest failures that
 	// stop writes with acks=all.
 	Loses []Failure `json:"loses"`
 	Stops []Failure `json:"stops"`
 	// Findings is sorted worst first, and includes the cluster-wide findings that affect the topic.
-	Findings []Finding `json:"findings,omitempty"`
-	Unknown  []string  `json:"unknown,omitempty"`
-	// Advice holds suggested improvements. They have the level Safe, and do not affect the topic's level.
-	Advice []Finding `json:"advice,omitempty"`
+	Findings Findings `json:"findings,omitempty"`
+	Unknown  []string `json:"unknown,omitempty"`
+	// Advice holds suggested improvements. They have the severity Passing, and do not affect the topic's level.
+	Advice Findings `json:"advice,omitempty"`
 }
 
 // OneEvent returns the single event, such as "host a is lost", that gives the topic the level CanLose although the
 // first entry of Loses needs several brokers to fail. The text can follow "if". It is empty if the topic has
 // another level, or if the first entry of Loses is the reason.
 func (t *TopicReport) OneEvent() string {
-	if t.Level != CanLose || len(t.Loses) > 0 && t.Loses[0].Count == 1 {
+	if t.Level != finding.CanLose || len(t.Loses) > 0 && t.Loses[0].Count == 1 {
 		return ""
 	}
 	worst := t.Findings[0]
-	if worst.Cause == PageCache {
+	if worst.Kind == finding.PageCache {
 		return ""
 	}
-	_, event, _ := strings.Cut(worst.What, " lost if ")
+	_, event, _ := strings.Cut(worst.Text, " lost if ")
 	return event
 }
 
 // Report is the risk assessment of a cluster.
 type Report struct {
-	Level Level `json:"level"`
+	Level finding.Severity `json:"level"`
 	Margin
 	// Findings and Unknown concern the cluster as a whole, not a single topic.
-	Findings []Finding `json:"findings,omitempty"`
-	Unknown  []string  `json:"unknown,omitempty"`
+	Findings Findings `json:"findings,omitempty"`
+	Unknown  []string `json:"unknown,omitempty"`
 	// ThreeDisks is nil unless the caller sets it to the result of ChanceOfThree.
 	ThreeDisks *Chance `json:"three_lost_disks,omitempty"`
 	// Replacement is nil unless the caller sets it to the result of SlowestReplacement. It does not affect Level.
@@ -194,6 +102,8 @@ type Report struct {
 	NoEstimate string        `json:"replacement_unknown,omitempty"`
 	Assumed    []string      `json:"assumed"` // Assumed lists the assumptions that no broker can verify.
 	Topics     []TopicReport `json:"topics"`  // Topics is in the same order as the topics in the input.
+	// All is nil unless the caller sets it to the result of AllFindings.
+	All []finding.Finding `json:"all_findings"`
 }
 
 // Topic returns the report of the named topic, or nil if there is none.
@@ -205,7 +115,7 @@ func (r *Report) Topic(name string) *TopicReport {
 }
 
 // Count returns the number of topics that have the level `l`.
-func (r *Report) Count(l Level) (count int) {
+func (r *Report) Count(l finding.Severity) (count int) {
 	for i := range r.Topics {
 		if r.Topics[i].Level == l {
 			count++
@@ -217,7 +127,7 @@ func (r *Report) Count(l Level) (count int) {
 // SharedFinding is a finding with identical text in one or more topics. Its Commands and Partitions are those of
 // the first occurrence.
 type SharedFinding struct {
-	Finding
+	finding.Finding
 	Topics []string
 	Fixes  [][]string // Fixes holds the finding's commands for each entry of Topics.
 	// OfCluster is true for a cluster-wide finding, whose Commands fix it for all topics.
@@ -226,22 +136,22 @@ type SharedFinding struct {
 
 // Summary returns each distinct finding once, with the topics that it affects, the worst first.
 func (r *Report) Summary() []SharedFinding {
-	return r.gather(r.Findings, func(t *TopicReport) []Finding { return t.Findings })
+	return r.gather(r.Findings, func(t *TopicReport) []finding.Finding { return t.Findings })
 }
 
 // AllAdvice returns each distinct piece of advice once, with the topics that it applies to.
 func (r *Report) AllAdvice() []SharedFinding {
-	return r.gather(nil, func(t *TopicReport) []Finding { return t.Advice })
+	return r.gather(nil, func(t *TopicReport) []finding.Finding { return t.Advice })
 }
 
-func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (list []SharedFinding) {
+func (r *Report) gather(ofCluster []finding.Finding, of func(*TopicReport) []finding.Finding) (list []SharedFinding) {
 	type text struct{ what, why, advice string }
 	places := map[text]int{}
-	placeOf := func(f Finding) int {
-		at, known := places[text{f.What, f.Why, f.Advice}]
+	placeOf := func(f finding.Finding) int {
+		at, known := places[text{f.Text, f.Why, f.Fix}]
 		if !known {
 			at, list = len(list), append(list, SharedFinding{Finding: f})
-			places[text{f.What, f.Why, f.Advice}] = at
+			places[text{f.Text, f.Why, f.Fix}] = at
 		}
 		return at
 	}
@@ -256,6 +166,6 @@ func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (l
 			list[at].Fixes = append(list[at].Fixes, f.Commands)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b SharedFinding) int { return cmp.Compare(b.Level, a.Level) })
+	slices.SortStableFunc(list, func(a, b SharedFinding) int { return cmp.Compare(b.Severity, a.Severity) })
 	return list
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/sizetest"
@@ -45,7 +46,7 @@ func three(change func(*risk.Cluster, *risk.Topic, *risk.Partition)) risk.Cluste
 func TestAssess_DefaultsOnThreeHostsAreSafe(t *testing.T) {
 	for _, c := range []risk.Cluster{cluster("a", "b", "c"), cluster("a/1", "b/2", "c/3")} {
 		r := risk.Assess(with(c, ids{2, 3, 1}))
-		if r.Level != risk.Safe || len(r.Summary())+len(r.Unknown) > 0 || r.ToLoss != 3 || r.ToStop != 2 {
+		if r.Level != finding.Safe || len(r.Summary())+len(r.Unknown) > 0 || r.ToLoss != 3 || r.ToStop != 2 {
 			t.Errorf("%+v", r)
 		}
 		const want = "[brokers 1, 2 and 3 lose their disks " +
@@ -107,8 +108,8 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 			continue
 		}
 		f := found[0]
-		got := fmt.Sprintf("%s %s: %s: %s", f.Level, f.Cause, f.What, strings.TrimSpace(f.Advice+" "+strings.Join(f.Commands, "; ")))
-		if !strings.Contains(got, want) || r.Level != f.Level || r.Topics[0].Level != f.Level || strings.Contains(got, "\n") {
+		got := fmt.Sprintf("%s %s: %s: %s", f.Severity, f.Kind, f.Text, strings.TrimSpace(f.Fix+" "+strings.Join(f.Commands, "; ")))
+		if !strings.Contains(got, want) || r.Level != f.Severity || r.Topics[0].Level != f.Severity || strings.Contains(got, "\n") {
 			t.Errorf("want %s\n got %s, and the cluster is %s", want, got, r.Level)
 		}
 	}
@@ -132,7 +133,7 @@ func TestAssess_WhatIsNotKnownIsNotSafe(t *testing.T) {
 	} {
 		r := risk.Assess(three(change))
 		topic := r.Topics[0]
-		if r.Level != risk.Unknown || topic.Level != risk.Unknown || len(r.Unknown)+len(topic.Unknown) == 0 ||
+		if r.Level != finding.Unknown || topic.Level != finding.Unknown || len(r.Unknown)+len(topic.Unknown) == 0 ||
 			r.ToLoss != risk.NotKnown || r.ToStop != risk.NotKnown || topic.Margin != r.Margin {
 			t.Errorf("%s: %+v", name, r)
 		}
@@ -143,7 +144,7 @@ func TestAssess_TheDiskOfABrokerThatIsDownDoesNotCount(t *testing.T) {
 	r := risk.Assess(three(func(c *risk.Cluster, _ *risk.Topic, p *risk.Partition) {
 		c.Members[1].Down, p.ISR, p.ELR = true, ids{1}, ids{2}
 	}))
-	if r.Level != risk.Stopped || r.ToLoss != 1 || r.ToStop != 0 || r.Topics[0].Loses[0].String() != "brokers 1 and 2 lose their disks" {
+	if r.Level != finding.Stopped || r.ToLoss != 1 || r.ToStop != 0 || r.Topics[0].Loses[0].String() != "brokers 1 and 2 lose their disks" {
 		t.Errorf("%+v", r)
 	}
 }
@@ -216,13 +217,13 @@ func TestAssess_CommandsFix(t *testing.T) {
 				p.MinISR = 1 + dice.IntN(len(replicas))
 			}
 		})
-		for step := 0; risk.Assess(c).Level != risk.Safe; step++ {
+		for step := 0; risk.Assess(c).Level != finding.Safe; step++ {
 			found := findings(c)
 			f := found[dice.IntN(len(found))]
 			for _, line := range f.Commands {
 				obey(t, &c, line)
 			}
-			stays := slices.ContainsFunc(findings(c), func(g risk.SharedFinding) bool { return g.Cause == f.Cause })
+			stays := slices.ContainsFunc(findings(c), func(g risk.SharedFinding) bool { return g.Kind == f.Kind })
 			if len(f.Commands) > 0 && stays || step == 100 {
 				t.Fatalf("seed %d, step %d: %+v is not fixed in %+v", seed, step, f, c)
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
@@ -38,11 +39,11 @@ type ShareStall struct {
 
 func (q *ShareGroup) name() string { return "share group " + strconv.QuoteToGraphic(q.Group) }
 
-func shareGroupFindings(t *Topic) (list []Finding) {
+func shareGroupFindings(t *Topic) (list []finding.Finding) {
 	for _, q := range t.ShareGroups {
 		for _, j := range q.Stalls {
-			list = append(list, Finding{Level: Warning, Cause: StuckShareGroup, What: q.name() + " is stuck: " + j.What, Why: j.Why,
-				Advice: j.Fix, Partitions: j.Partitions})
+			list = append(list, finding.StuckShareGroup.With(finding.Finding{Text: q.name() + " is stuck: " + j.What, Why: j.Why,
+				Fix: j.Fix, Partitions: j.Partitions}))
 		}
 		if q.MissingTopic != "" {
 			list = append(list, q.missingTopicFinding())
@@ -54,19 +55,19 @@ func shareGroupFindings(t *Topic) (list []Finding) {
 	return list
 }
 
-func (q *ShareGroup) noDeadLetterFinding(topic string) Finding {
-	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
+func (q *ShareGroup) noDeadLetterFinding(topic string) finding.Finding {
+	return finding.NoDeadLetters.With(finding.Finding{Text: q.name() + " gives up the records that fail",
 		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", units.PluralAs(q.Dropped, "record was", "records were")),
-		Advice:   "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
-		Commands: []string{createDeadLetterCommand(topic), q.set(config.DeadLetterTopicKey, topic)}}
+		Fix:      "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
+		Commands: []string{createDeadLetterCommand(topic), q.set(config.DeadLetterTopicKey, topic)}})
 }
 
-func (q *ShareGroup) missingTopicFinding() Finding {
-	return Finding{Level: Warning, Cause: DeadLetterTopicMissing, What: q.name() + " cannot finish the records that fail",
+func (q *ShareGroup) missingTopicFinding() finding.Finding {
+	return finding.DeadLetterTopicMissing.With(finding.Finding{Text: q.name() + " cannot finish the records that fail",
 		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
-		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its dead letters; otherwise create it",
+		Fix: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its dead letters; otherwise create it",
 			shell.Holdfast("topic undelete", q.MissingTopic)),
-		Commands: []string{createDeadLetterCommand(q.MissingTopic)}}
+		Commands: []string{createDeadLetterCommand(q.MissingTopic)}})
 }
 
 func createDeadLetterCommand(topic string) string {
@@ -86,52 +87,54 @@ const (
 // shareGroupAdvice returns advice about dead letters, expired acquisition locks and a missing retry backoff. The
 // advice does not affect the topic's level, because a dead letter need not be resent, having no backoff is Kafka's
 // default, and the counts of expired locks and expired dead letters never decrease.
-func shareGroupAdvice(t *Topic) (list []Finding) {
+func shareGroupAdvice(t *Topic) (list []finding.Finding) {
 	for _, q := range t.ShareGroups {
 		list = append(list, q.deadLetterAdvice()...)
 		if q.ExpiredLocks > 0 {
 			list = append(list, q.expiredLocksFinding())
 		}
 		if q.LacksBackoff {
-			list = append(list, Finding{Cause: NoBackoff, What: q.name() + " can use up the attempts of all its jobs in a short outage",
+			list = append(list, finding.NoBackoff.With(finding.Finding{
+				Text:     q.name() + " can use up the attempts of all its jobs in a short outage",
 				Why:      "a job that fails comes again at once",
-				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
-				Commands: []string{q.set(config.ShareBackoffKey, units.ExactMillis(advisedBackoffMs))}})
+				Fix:      "give it a pause between attempts, or set 0 if it is to have none",
+				Commands: []string{q.set(config.ShareBackoffKey, units.ExactMillis(advisedBackoffMs))}}))
 		}
 	}
 	return list
 }
 
-func (q *ShareGroup) deadLetterAdvice() (list []Finding) {
+func (q *ShareGroup) deadLetterAdvice() (list []finding.Finding) {
 	topic := strconv.QuoteToGraphic(q.DeadLetterTopic)
-	waiting := Finding{Cause: DeadLettersWait, What: q.name() + " has dead letters that were not resent",
+	waiting := finding.DeadLettersWait.With(finding.Finding{Text: q.name() + " has dead letters that were not resent",
 		Why:      fmt.Sprintf("%s left in topic %s", units.PluralAs(q.UnsentLetters, "dead letter is", "dead letters are"), topic),
-		Advice:   "fix the cause of the failures, and resend the jobs before retention deletes them",
-		Commands: []string{shell.Holdfast("group resend", q.Group).With("--dry-run").String()}}
+		Fix:      "fix the cause of the failures, and resend the jobs before retention deletes them",
+		Commands: []string{shell.Holdfast("group resend", q.Group).With("--dry-run").String()}})
 	if q.LettersUnknown != "" {
-		waiting.What = q.name() + " may have dead letters that were not resent"
+		waiting.Text = q.name() + " may have dead letters that were not resent"
 		waiting.Why = fmt.Sprintf("the dead letters in topic %s were not counted: %s", topic, q.LettersUnknown)
 	}
 	if q.UnsentLetters > 0 || q.LettersUnknown != "" {
 		list = append(list, waiting)
 	}
 	if q.ExpiredLetters > 0 {
-		list = append(list, Finding{Cause: DeadLettersExpired, What: q.name() + " has dead letters that expired before they were resent",
+		list = append(list, finding.DeadLettersExpired.With(finding.Finding{
+			Text: q.name() + " has dead letters that expired before they were resent",
 			Why: fmt.Sprintf("%s deleted from topic %s since the group began",
 				units.PluralAs(q.ExpiredLetters, "such dead letter was", "such dead letters were"), topic),
-			Advice: "raise retention.ms of that topic, and act on the alert HoldfastQueueDeadLetters"})
+			Fix: "raise retention.ms of that topic, and act on the alert HoldfastQueueDeadLetters"}))
 	}
 	return list
 }
 
-func (q *ShareGroup) expiredLocksFinding() Finding {
+func (q *ShareGroup) expiredLocksFinding() finding.Finding {
 	remedy := "renew their locks or ask for fewer records"
 	if q.ForbidsRenewal {
 		remedy = "ask for fewer records"
 	}
-	f := Finding{Cause: LocksExpire, What: q.name() + " has run jobs again, which used up attempts",
-		Why:    units.PluralAs(q.ExpiredLocks, "lock has", "locks have") + " expired before the worker answered, since the group began",
-		Advice: "if that number still rises, have the workers " + remedy + ", or raise " + config.ShareLockKey}
+	f := finding.LocksExpire.With(finding.Finding{Text: q.name() + " has run jobs again, which used up attempts",
+		Why: units.PluralAs(q.ExpiredLocks, "lock has", "locks have") + " expired before the worker answered, since the group began",
+		Fix: "if that number still rises, have the workers " + remedy + ", or raise " + config.ShareLockKey})
 	if q.LockMs > 0 {
 		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
 	}

@@ -6,13 +6,14 @@ import (
 	"iter"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
 // Tally holds only the numbers of a Report: the cluster's Margin and the topic counts.
 type Tally struct {
 	Margin
-	Topics [len(levelNames)]int // Topics counts the topics, indexed by Level.
+	Topics [finding.CanLose + 1]int // Topics counts the topics, indexed by their verdict.
 }
 
 // maxCached limits the number of partition assessments and samples that TallyOf caches.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -34,16 +35,16 @@ func (a *assessment) spreadAdvice(x weakPartitions) string {
 
 // target returns a replica assignment for the partition that removes the weakness `cause`, or nil if the cluster
 // has no suitable brokers.
-func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
+func (a *assessment) target(p Partition, cause *finding.Kind) []kafka.BrokerID {
 	// The current replicas are preferred, so that little data is copied. The other brokers follow, the least loaded
 	// first.
 	others := a.members.where(holdsPartitions)
 	slices.SortStableFunc(others, func(x, y kafka.BrokerID) int { return cmp.Compare(a.load[x], a.load[y]) })
 	wanted := slices.DeleteFunc(slices.Concat(p.Replicas, others), func(id kafka.BrokerID) bool { return !a.members.runs(id) })
 	switch cause {
-	case FewReplicas:
+	case finding.FewReplicas:
 		return a.members.spread(wanted, enoughReplicas)
-	case SameHost, SameRack:
+	case finding.SameHost, finding.SameRack:
 		target := a.members.spread(wanted, len(p.Replicas))
 		if target != nil &&
 			!slices.ContainsFunc(a.exposuresWhenHealthy(target, p.MinISR), func(e exposure) bool { return e.cause == cause }) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -25,8 +26,9 @@ func (a *assessment) assessVoters(noController bool) {
 	switch {
 	case noController, len(voters) > 0 && len(up) < need:
 		a.majority = new(alreadyStopped())
-		a.voterFindings = []Finding{{Level: Stopped, Cause: VotersDown, What: "writes are stopped", Why: "there is no active controller",
-			Advice: "start the voters that are down, until a majority of them reach each other", Commands: []string{awaitHealth}}}
+		a.voterFindings = []finding.Finding{finding.VotersDown.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped",
+			Why: "there is no active controller",
+			Fix: "start the voters that are down, until a majority of them reach each other", Commands: []string{awaitHealth}})}
 		return
 	case len(voters) == 0:
 		a.unknown = append(a.unknown, "which controllers vote is not known")
@@ -41,30 +43,30 @@ func (a *assessment) assessVoters(noController bool) {
 	if linked := a.withBrokenLinks(*a.majority, need); !linked.equals(*a.majority) {
 		a.majority = &linked
 		if linked.Count <= 1 {
-			a.voterFindings = []Finding{a.voterLinkFinding(linked, up)}
+			a.voterFindings = []finding.Finding{a.voterLinkFinding(linked, up)}
 			return
 		}
 	}
-	exposed := exposures(*a.majority, CanStop, a.domains)
+	exposed := exposures(*a.majority, finding.CanStop, a.domains)
 	if len(exposed) == 0 || len(a.members) == 1 { // A single-broker cluster already gets a finding for having only one replica.
 		return
 	}
-	var f Finding
+	var f finding.Finding
 	rule := fmt.Sprintf("%d of the %d controllers that vote must run", need, len(voters))
-	f.What, f.Level = describeWorst(exposed)
+	f.Text, f.Severity = describeWorst(exposed)
 	switch {
 	case len(down) > 0:
 		why, advice := a.members.whyDown(down)
-		f.Cause, f.Why = VotersDown, rule+", and "+why
-		f.Advice, f.Commands = advice, []string{awaitHealth}
+		f.Kind, f.Why = finding.VotersDown, rule+", and "+why
+		f.Fix, f.Commands = advice, []string{awaitHealth}
 	case len(voters) < enoughVoters:
-		f.Cause, f.Why = FewVoters, "writes need a controller, and only "+units.PluralAs(len(voters), "member votes", "members vote")
-		f.Advice, f.Commands = a.votersFix(voters)
+		f.Kind, f.Why = finding.FewVoters, "writes need a controller, and only "+units.PluralAs(len(voters), "member votes", "members vote")
+		f.Fix, f.Commands = a.votersFix(voters)
 	default:
-		f.Cause, f.Why = VotersTogether, rule+", and too many of them fail together"
-		f.Advice, f.Commands = a.votersFix(voters)
+		f.Kind, f.Why = finding.VotersTogether, rule+", and too many of them fail together"
+		f.Fix, f.Commands = a.votersFix(voters)
 	}
-	a.voterFindings = []Finding{f}
+	a.voterFindings = []finding.Finding{f}
 }
 
 // votersFix returns the advice or the command that fixes having too few voters, or too many on one host or rack.
@@ -72,7 +74,7 @@ func (a *assessment) votersFix(voters []kafka.BrokerID) (advice string, commands
 	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
 	count := max(enoughVoters, len(voters))
 	chosen := sorted(a.members.spread(wanted, count))
-	if len(chosen) == 0 || len(exposures(Failure{Count: count - count/2, Of: chosen}, CanStop, a.domains)) > 0 {
+	if len(chosen) == 0 || len(exposures(Failure{Count: count - count/2, Of: chosen}, finding.CanStop, a.domains)) > 0 {
 		return "start brokers or controllers until three hosts, in different racks, have one that may vote", nil
 	}
 	return "", []string{shell.Holdfast("cluster controllers").With("--set", commas(chosen)).String()}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
@@ -15,7 +16,7 @@ const backupsEvery = 5 * time.Second
 
 type backupsPage struct {
 	response[archivecall.Status]
-	Problems []archivestatus.Finding
+	Problems []finding.Finding
 	Backlog  int64
 	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
 	Here     string                      // Here is the -b flag that points a suggested command at this cluster.

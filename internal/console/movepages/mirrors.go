@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/report"
 )
@@ -74,5 +74,5 @@ func showMirrors(r *console.Request) error {
 var (
 	stateTones = map[mirrorstatus.State]string{mirrorstatus.CaughtUp: "ok", mirrorstatus.Copying: "info", mirrorstatus.Checking: "info",
 		mirrorstatus.Unknown: "warn", mirrorstatus.Paused: "warn", mirrorstatus.Diverged: "bad"}
-	severityTones = map[trouble.Severity]string{trouble.Problem: "bad", trouble.Warning: "warn", trouble.Passing: "info"}
+	severityTones = map[finding.Severity]string{finding.Problem: "bad", finding.Warning: "warn", finding.Passing: "info"}
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
@@ -27,7 +27,7 @@ func Pages() console.PageSet {
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(units.Estimate(s), "about ") },
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 			"stateTone":    func(s mirrorstatus.State) string { return stateTones[s] },
-			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
+			"severityTone": func(s finding.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
 		Nav: []console.Link{{Title: "Reassignments", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"},
 			{Title: "Backups", URL: "/backups"}},

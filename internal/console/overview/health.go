@@ -10,12 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/risk"
 	"holdfast/internal/console"
-	"holdfast/internal/ops/doctor"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/report"
 )
 
 const (
@@ -31,7 +28,7 @@ const (
 	topicsShown   = 5
 )
 
-// healthSummary combines the results of `cluster health` and `doctor` for one observation of the cluster.
+// healthSummary combines the results of `cluster health` and `doctor`.
 type healthSummary struct {
 	health.Health
 	At         time.Time
@@ -39,27 +36,7 @@ type healthSummary struct {
 	Answering  int
 	// MoreCauses and MoreWarnings count the lines that are not shown.
 	MoreCauses, MoreWarnings int
-	Loss, Stop               margin
-	// Urgent holds the findings that stop writes or can lose records. Risks holds the others, which are folded.
-	Urgent, Risks []finding
-	Unlisted      int // Unlisted counts the findings that are not shown.
-	Unknown       []string
-	Local         string // Local is a note that all brokers run on loopback, or empty if they do not.
-}
-
-// margin is the number of broker failures that the cluster tolerates, formatted for display.
-type margin struct {
-	Count string
-	Tone  string
-	Text  string
-}
-
-type finding struct {
-	risk.Finding
-	Tone   string
-	Topics []string
-	// Count is the number of topics that the finding affects. Others is how many of those are not listed in Topics.
-	Count, Others int
+	riskSummary
 }
 
 // liveBrokers counts changes of the set of live brokers. The count serves as a cache key, so that a returning
@@ -108,7 +85,7 @@ func (p *pages) checkHealth(r *console.Request) (healthSummary, error) {
 		}
 		key = p.live.generation(fmt.Sprint(live.NodeIDs()))
 	}
-	return console.CachedIfReady(r, key, every, func(ctx context.Context) (healthSummary, error) {
+	v, err := console.CachedIfReady(r, key, every, func(ctx context.Context) (healthSummary, error) {
 		leave := p.healthSlot.acquire(r.Conn.Clock)
 		defer leave()
 		at := r.Conn.Clock.Now()
@@ -116,38 +93,27 @@ func (p *pages) checkHealth(r *console.Request) (healthSummary, error) {
 		if err != nil {
 			return healthSummary{}, fmt.Errorf("check the cluster: %w", err)
 		}
+		v := summarise(at, h)
 		if r.IsLarge() {
 			p.topics.Store(0) // The cost of checking a large cluster does not depend on its number of topics.
-			return summarise(at, h, risksOfLarge(ctx, r, h)), nil
+			v.riskSummary = summariseRisks(risksOfLarge(ctx, r, h))
+			return v, nil
 		}
 		p.topics.Store(int64(h.Topics))
-		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.SlowConn.Client, h.Seen, h.Metadata))), nil
+		return v, nil
 	})
+	if err == nil && !r.IsLarge() {
+		v.riskSummary = p.assessRisks(r, v)
+	}
+	return v, err
 }
 
-// risksOfLarge returns the risk report for a large cluster. The report contains only the number of tolerated broker
-// failures, which is computed from the metadata.
-func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk.Report {
-	m, err := report.RisksRoute.Read(ctx, r.Reports())
-	if err != nil {
-		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
-	}
-	uncertain := len(h.Seen.Unanswered) > 0 // The metadata does not reflect problems that brokers detect locally.
-	for _, b := range h.Seen.Brokers {
-		uncertain = uncertain || !b.Fenced && b.WhyUnreliable() != ""
-	}
-	return risk.Report{Margin: m.WithUncertainty(uncertain),
-		Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
-}
-
-// summarise reduces the health and risk reports to what the page shows, dropping the data that grows with the
-// cluster.
-func summarise(at time.Time, h health.Health, report risk.Report) healthSummary {
-	v := healthSummary{At: at, Unknown: first(report.Unknown, reasonsShown),
+// summarise reduces the health report to what the page shows, dropping the data that grows with the cluster.
+func summarise(at time.Time, h health.Health) healthSummary {
+	v := healthSummary{At: at,
 		Health: health.Health{Healthy: h.Healthy, ByCause: first(h.ByCause, reasonsShown),
 			WarningsByCause: first(h.WarningsByCause, reasonsShown), Internal: h.Internal,
-			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated},
-		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
+			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated}}
 	v.MoreCauses, v.MoreWarnings = len(h.ByCause)-len(v.ByCause), len(h.WarningsByCause)-len(v.WarningsByCause)
 	for _, b := range h.Seen.Brokers {
 		if b.OnlyController {
@@ -158,43 +124,10 @@ func summarise(at time.Time, h health.Health, report risk.Report) healthSummary 
 			v.Answering++
 		}
 	}
-	report, isLocal := report.WithoutLocalhost()
-	if isLocal {
-		v.Local = risk.LocalText
-	}
-	all := report.Summary()
-	for _, s := range first(all, findingsShown) {
-		f := finding{Finding: s.Finding, Tone: "warn", Topics: first(s.Topics, topicsShown), Count: len(s.Topics)}
-		f.Others = f.Count - len(f.Topics)
-		if s.Level >= risk.Stopped {
-			f.Tone = "bad"
-			v.Urgent = append(v.Urgent, f)
-		} else {
-			v.Risks = append(v.Risks, f)
-		}
-	}
-	v.Unlisted = len(all) - len(v.Urgent) - len(v.Risks)
 	return v
-}
-
-// marginOf converts `harmful`, the fewest broker failures that cause harm, into the number of failures tolerated.
-// `tight` is the CSS tone to use when a single failure would cause harm.
-func marginOf(harmful int, text, tight string) margin {
-	switch harmful {
-	case risk.NotKnown:
-		return margin{Count: "?", Tone: "muted", Text: text}
-	case 0:
-		return margin{Count: "0", Tone: "bad", Text: text}
-	case 1:
-		return margin{Count: "0", Tone: tight, Text: text}
-	}
-	return margin{Count: fmt.Sprint(harmful - 1), Tone: "ok", Text: text}
 }
 
 // WarningCount returns the number of lines with warnings, including those that are not shown.
 func (v healthSummary) WarningCount() int { return len(v.WarningsByCause) + v.MoreWarnings }
-
-// RiskCount returns the number of findings that are folded or not shown.
-func (v healthSummary) RiskCount() int { return len(v.Risks) + v.Unlisted }
 
 func first[T any](all []T, most int) []T { return slices.Clone(all[:min(len(all), most)]) }

@@ -24,12 +24,13 @@ type pages struct {
 	history    history
 	live       liveBrokers
 	healthSlot checkSlot
+	riskSlot   checkSlot
 	topics     atomic.Int64 // topics is the number of topics at the last health check, or 0 for a large cluster.
 }
 
 // Pages returns the page set with the overview and the loss ledger.
 func Pages() console.PageSet {
-	p := &pages{healthSlot: make(checkSlot, 1)}
+	p := &pages{healthSlot: make(checkSlot, 1), riskSlot: make(checkSlot, 1)}
 	return console.PageSet{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
 		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
 }

@@ -68,6 +68,27 @@ func followsTheCluster(t *testing.T, large bool) {
 	b.Await("/", "Not counted: broker 3")
 }
 
+func TestOverview_ListsTheRisksOfClients(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, Pages())
+	if _, err := c.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	producer, err := kgo.NewClient(append(c.Client.Opts(), kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	c.Await("the record is stored", func() bool {
+		ends, err := c.Admin.ListEndOffsets(t.Context(), "orders")
+		return err == nil && ends["orders"][0].Offset == 1
+	})
+	c.Browser().Await("/", "acks=0")
+}
+
 func TestBetween(t *testing.T) {
 	before := sample{1: {Started: 1, BytesIn: 100, Acks: map[int64]int64{1000: 5, 64000: 7}},
 		2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/cluster/meta"
@@ -126,16 +127,16 @@ func stageOf(id int32, statuses brokerResults[report.BrokerStatus]) string {
 // State returns the node's health as a status label.
 func (m member) State() statusLabel {
 	switch {
-	case m.checkReason(healthcheck.DiskHangs) != "":
-		return statusLabel{bad, "disk hangs", m.checkReason(healthcheck.DiskHangs)}
+	case m.checkReason(finding.DiskHangs) != "":
+		return statusLabel{bad, "disk hangs", m.checkReason(finding.DiskHangs)}
 	case m.Fenced:
 		return statusLabel{bad, "down", "the controller has fenced this broker: it has stopped, is unreachable, or has not caught up"}
 	case m.Silent != nil:
 		return unresponsiveLabel(m.Silent)
 	case m.Status == nil:
 		return statusLabel{Word: "registered"}
-	case m.checkReason(healthcheck.Demoted) != "" && m.Status.Fitness() != healthcheck.Unwritable:
-		return statusLabel{bad, "demoted", m.checkReason(healthcheck.Demoted)}
+	case m.checkReason(finding.Demoted) != "" && m.Status.Fitness() != healthcheck.Unwritable:
+		return statusLabel{bad, "demoted", m.checkReason(finding.Demoted)}
 	}
 	if checks := m.Checks(); len(checks) > 0 && checks[0].Tone != good {
 		return statusLabel{checks[0].Tone, map[tone]string{bad: "unhealthy", warning: "warning"}[checks[0].Tone], checks[0].Text}
@@ -143,15 +144,15 @@ func (m member) State() statusLabel {
 	return statusLabel{Tone: good, Word: "healthy"}
 }
 
-// checkReason returns the message of the node's own health check with the given cause, or "" if the node reports no
+// checkReason returns the message of the node's own health check of the given kind, or "" if the node reports no
 // such check.
-func (m member) checkReason(cause healthcheck.Cause) string {
+func (m member) checkReason(kind *finding.Kind) string {
 	if m.Status == nil {
 		return ""
 	}
-	for _, c := range m.Status.Checks {
-		if c.Cause == cause {
-			return c.Reason
+	for _, c := range m.Status.Findings() {
+		if c.Kind == kind {
+			return c.Text
 		}
 	}
 	return ""
@@ -169,10 +170,10 @@ func unresponsiveLabel(why error) statusLabel {
 func (m member) Checks() (list []statusLabel) {
 	for _, c := range m.Status.Checks {
 		x := statusLabel{good, c.Name, c.Reason}
-		switch {
-		case !c.OK || c.Damage:
+		switch severity := c.Finding().Severity; {
+		case severity.IsUnhealthy():
 			x.Tone = bad
-		case c.Reason != "":
+		case severity == finding.Warning:
 			x.Tone = warning
 		}
 		list = append(list, x)

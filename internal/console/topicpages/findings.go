@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/console"
 	"holdfast/internal/ops/doctor"
@@ -79,11 +80,11 @@ func (f *findings) Lines(list []risk.Failure) (lines failureLines) {
 	return lines
 }
 
-func toneOf(l risk.Level) tone {
+func toneOf(l finding.Severity) tone {
 	switch {
-	case l == risk.Safe:
+	case l == finding.Safe:
 		return good
-	case l >= risk.Stopped:
+	case l >= finding.Stopped:
 		return bad
 	}
 	return warning

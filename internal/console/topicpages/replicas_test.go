@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
@@ -188,7 +189,7 @@ func TestALateAnswerIsNoSilence(t *testing.T) {
 func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 	for want, third := range map[string]member{
 		"in sync":     {ID: 3, Status: &report.BrokerStatus{}},
-		"not in sync": {ID: 3, Status: &report.BrokerStatus{Checks: []report.CheckStatus{{Cause: healthcheck.DiskFull}}}},
+		"not in sync": {ID: 3, Status: &report.BrokerStatus{Checks: []report.CheckStatus{{Code: finding.DiskFull.Code}}}},
 		"unknown":     {ID: 3, Silent: ops.ErrLate},
 	} {
 		x := topic{partitions: []kmsg.MetadataResponseTopicPartition{newScene().m}, liveness: livenessOf([]member{third})}

@@ -3,48 +3,42 @@ package archivestatus
 import (
 	"fmt"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/storage/objects"
-)
-
-// These causes concern tiered partitions in an archive that the cluster does not own.
-const (
-	Attached    objects.Cause = "attached"
-	AwaitsPoint objects.Cause = "awaits-point"
 )
 
 // attachFindings describes the tiered partitions that depend on a restore point of an archive without this cluster as
 // its owner.
-func attachFindings(s archivecall.Status) []Finding {
+func attachFindings(s archivecall.Status) []finding.Finding {
 	var why *objects.Error
 	if s.Watch != nil {
 		why = s.Watch.AttachError
 	}
 	switch {
 	case s.Recovered > 0:
-		f := Finding{Severity: trouble.Problem, Cause: AwaitsPoint,
+		f := finding.TierAwaitsPoint.With(finding.Finding{
 			Text: fmt.Sprintf("%d tiered partitions serve no clients until the newest restore point is attached", s.Recovered),
 			Fix: "The controller tries again by itself. To go on without the records that only that point lists, set " +
-				"remote.storage.enable=false on their topics."}
+				"remote.storage.enable=false on their topics."})
 		if why != nil {
 			f.Text += ": " + why.Text
 		}
-		return []Finding{f}
+		return []finding.Finding{f}
 	case s.Attached == 0:
 		return nil
 	case why != nil && why.Cause == archivecall.Expired:
-		return []Finding{{Severity: trouble.Problem, Cause: why.Cause,
+		return []finding.Finding{finding.AttachedPointExpired.With(finding.Finding{Cause: string(why.Cause),
 			Text: "readers of attached records get errors as the owner deletes their objects: " + why.Text,
 			Fix: "Save the records that were written here, and restore a newer point into a new cluster. This cluster would copy the " +
-				"whole history, after you have removed the attached topics with `holdfast topic delete --now`."}}
+				"whole history, after you have removed the attached topics with `holdfast topic delete --now`."})}
 	case why != nil:
-		return []Finding{{Severity: trouble.Warning, Cause: why.Cause, Fix: Fix(why.Cause),
-			Text: "attached records may be unreadable: " + why.Text}}
+		return []finding.Finding{finding.AttachedUnreadable.With(finding.Finding{Cause: string(why.Cause), Fix: Fix(why.Cause),
+			Text: "attached records may be unreadable: " + why.Text})}
 	}
-	return []Finding{{Severity: trouble.Warning, Cause: Attached,
+	return []finding.Finding{finding.TierAttached.With(finding.Finding{
 		Text: fmt.Sprintf("%d tiered partitions read old records from an archive that this cluster does not own, "+
 			"and neither evict nor expire records",
 			s.Attached),
-		Fix: "If the archive's owner is gone for good, run `holdfast archive claim`. In a drill, leave the archive alone."}}
+		Fix: "If the archive's owner is gone for good, run `holdfast archive claim`. In a drill, leave the archive alone."})}
 }

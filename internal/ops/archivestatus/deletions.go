@@ -5,17 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
-)
-
-// The causes of findings about deletions from the archive: Undeleted if a deletion fails, and Deleting if it is
-// slow.
-const (
-	Undeleted objects.Cause = "undeleted"
-	Deleting  objects.Cause = "deleting"
 )
 
 // behindMax is how long a deletion may take before it becomes a warning. The next sweep of expired objects is due
@@ -26,7 +19,7 @@ var itemNames = map[archivecall.DeletionKind]string{archivecall.ExpiredPoints: "
 
 // deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
 // with the highest severity. The severity is at most a warning, because backups continue.
-func deletionFindings(s archivecall.Status) (all []Finding) {
+func deletionFindings(s archivecall.Status) (all []finding.Finding) {
 	at := map[archivecall.DeletionKind]int{}
 	for _, w := range s.Brokers {
 		for _, d := range w.Deletions {
@@ -35,7 +28,7 @@ func deletionFindings(s archivecall.Status) (all []Finding) {
 			case d.Error == nil && d.Behind < archivecall.FailureGrace:
 			case !isKnown:
 				at[d.Kind], all = len(all), append(all, t)
-			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
+			case t.Severity == finding.Warning && all[i].Severity != finding.Warning:
 				all[i] = t
 			}
 		}
@@ -43,19 +36,19 @@ func deletionFindings(s archivecall.Status) (all []Finding) {
 	return all
 }
 
-func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) Finding {
+func deletionFinding(w archivecall.BrokerStatus, d archivecall.Deletion) finding.Finding {
 	if d.Error == nil {
 		unit := cmp.Or(itemNames[d.Kind], "partitions")
-		return Finding{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
+		return finding.BackupDeletionSlow.With(finding.Finding{Severity: finding.WarningAfter(d.Behind, behindMax),
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d",
 				w.Broker, d.Kind, units.Duration(d.Behind), unit, d.Left),
-			Fix: "It goes on by itself, and points are made meanwhile."}
+			Fix: "It goes on by itself, and points are made meanwhile."})
 	}
 	fix := Fix(d.Error.Cause)
 	if d.Error.Cause == objects.Denied {
 		fix = "Let the brokers delete there, or remove the lock of the bucket."
 	}
-	return Finding{Severity: trouble.After(d.FailingFor, archivecall.FailureGrace), Cause: Undeleted,
+	return finding.BackupDeletionFails.With(finding.Finding{Severity: finding.WarningAfter(d.FailingFor, archivecall.FailureGrace),
 		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Kind, d.Error.Cause, d.Error.Text),
-		Fix:  "Backups do not wait for it, and it is tried again. " + fix}
+		Fix:  "Backups do not wait for it, and it is tried again. " + fix})
 }

@@ -8,32 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
-
-// These causes are derived from the backup status by this package. Brokers do not report them.
-const (
-	NotBegun      objects.Cause = "not-begun"
-	NotOwner      objects.Cause = "not-owner"
-	Stale         objects.Cause = "stale"
-	Unanswered    objects.Cause = "unanswered"
-	ExpiryBlocked objects.Cause = "kept"
-	SharesDisk    objects.Cause = "shares-disk"
-	Interrupted   objects.Cause = "interrupted"
-	Restoring     objects.Cause = "restoring"
-	Unread        objects.Cause = "unread"
-	Unscrubbed    objects.Cause = "unscrubbed"
-	Yielding      objects.Cause = "yielding"
-	Damaged       objects.Cause = "damaged"
-	UploadLimited objects.Cause = "upload-limited"
-	EvictedLost   objects.Cause = "evicted-lost"
-)
-
-// Finding is one problem with backups or restores, with its severity, cause and suggested fix.
-type Finding = trouble.Issue[objects.Cause]
 
 const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
 
@@ -67,7 +46,7 @@ var fixes = map[objects.Cause]string{
 func Fix(cause objects.Cause) string { return fixes[cause] }
 
 // Findings returns all problems with the backups and the running restores, most severe first.
-func Findings(s archivecall.Status) []Finding {
+func Findings(s archivecall.Status) []finding.Finding {
 	all := slices.Concat(backupFindings(s), attachFindings(s), tierFindings(s), backlogFindings(s))
 	for _, r := range s.Restores {
 		if r.Running {
@@ -76,13 +55,13 @@ func Findings(s archivecall.Status) []Finding {
 			all = append(all, t)
 		}
 		if len(r.Unevicted) > 0 {
-			all = append(all, Finding{Severity: trouble.Warning, Cause: EvictionStuck, Restore: r.Number,
+			all = append(all, finding.RestoreEvictionBlocked.With(finding.Finding{Restore: r.Number,
 				Text: fmt.Sprintf("restore %d can fill the disks, because nothing is evicted in %s", r.Number,
 					partitionsText(r.Unevicted, len(r.Unevicted))),
-				Fix: "Repair that cause, or cancel the restore by deleting its topics."})
+				Fix: "Repair that cause, or cancel the restore by deleting its topics."}))
 		}
 	}
-	trouble.Sort(all)
+	finding.Sort(all)
 	return all
 }
 
@@ -92,62 +71,64 @@ var whyNotOwner = map[string]string{
 	"displaced": "another cluster has claimed it",
 }
 
-func backupFindings(s archivecall.Status) []Finding {
+func backupFindings(s archivecall.Status) []finding.Finding {
 	why, isReader := whyNotOwner[s.Ownership]
 	switch {
 	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
 		return nil
 	case s.Archive == "":
-		return []Finding{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
+		return []finding.Finding{finding.BackupNotBegun.With(finding.Finding{Text: "archive.url is set, and no backups are made yet",
 			Fix: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
-				"this cluster was restored from."}}
+				"this cluster was restored from."})}
 	case isReader && s.URL == "": // Without archive.url, this cluster is probably a disaster recovery drill, so only warn.
-		return []Finding{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
-			Fix: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
+		return []finding.Finding{
+			finding.BackupNotOwner.With(finding.Finding{Severity: finding.Warning, Text: "no backups are made, because " + why,
+				Fix: "For backups of its own, set archive.url and run `holdfast archive init --beside`."})}
 	case isReader:
-		return []Finding{{Severity: trouble.Problem, Cause: NotOwner,
+		return []finding.Finding{finding.BackupNotOwner.With(finding.Finding{
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
-			Fix:  "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
+			Fix:  "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."})}
 	}
 	return slices.Concat(pointFindings(s), readBackFindings(s), brokerFindings(s), deletionFindings(s), lifecycleFindings(s))
 }
 
-func pointFindings(s archivecall.Status) (all []Finding) {
+func pointFindings(s archivecall.Status) (all []finding.Finding) {
 	if age := s.Exposure(); age > s.AgeMax() {
 		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", units.Duration(age))
 		if s.CompleteAge == archivecall.Never {
 			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", units.Duration(age))
 		}
-		all = append(all, Finding{Severity: trouble.Problem, Cause: Stale, Text: text,
-			Fix: "`holdfast archive status` shows what the next one waits for."})
+		all = append(all, finding.BackupStale.With(finding.Finding{Text: text,
+			Fix: "`holdfast archive status` shows what the next one waits for."}))
 	}
 	if t, is := SettingsFinding(s.Interval, s.History); is {
 		all = append(all, t)
 	}
 	if s.ExpiryBlocked != "" {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: ExpiryBlocked,
-			Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked})
+		all = append(all, finding.BackupExpiryBlocked.With(finding.Finding{
+			Text: "no restore point expires, and the store grows: " + s.ExpiryBlocked}))
 	}
 	w := s.Watch
 	if w == nil {
-		return append(all, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
-			Fix: "Ask again."})
+		return append(all, finding.BackupUnanswered.With(finding.Finding{Text: "the controller has not said how the points are",
+			Fix: "Ask again."}))
 	}
 	if s.Lacking > 0 {
 		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Fix: Fix(archivecall.Incomplete)})
+		all = append(all, finding.BackupIncomplete.With(finding.Finding{Cause: string(archivecall.Incomplete), Text: text,
+			Fix: Fix(archivecall.Incomplete)}))
 	}
 	if w.PointError != nil {
-		t := Finding{Severity: trouble.Warning, Cause: w.PointError.Cause, Fix: Fix(w.PointError.Cause),
-			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.PointError.Cause, w.PointError.Text)}
+		t := finding.BackupStoreFails.With(finding.Finding{Cause: string(w.PointError.Cause), Fix: Fix(w.PointError.Cause),
+			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.PointError.Cause, w.PointError.Text)})
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
-		t := Finding{Severity: trouble.Passing, Cause: archivecall.Retriable,
-			Text: fmt.Sprintf("the next point has waited %s for %s", units.Duration(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))}
+		t := finding.BackupPointWaits.With(finding.Finding{Cause: string(archivecall.Retriable),
+			Text: fmt.Sprintf("the next point has waited %s for %s", units.Duration(w.BuildingFor), partitionsText(w.WaitsFor, w.Waiting))})
 		all = append(all, t)
 	}
 	return all
@@ -155,29 +136,31 @@ func pointFindings(s archivecall.Status) (all []Finding) {
 
 // brokerFindings returns one finding for each cause that brokers report, with the affected broker ids and the text
 // of one of those brokers. Each broker with failing partitions gets a further finding.
-func brokerFindings(s archivecall.Status) (all []Finding) {
-	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Finding{}
-	add := func(w archivecall.BrokerStatus, t Finding) {
-		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
+func brokerFindings(s archivecall.Status) (all []finding.Finding) {
+	byCause, first := map[string][]string{}, map[string]finding.Finding{}
+	add := func(w archivecall.BrokerStatus, t finding.Finding) {
+		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != finding.Warning {
 			first[t.Cause] = t
 		}
 	}
 	for _, w := range s.Brokers {
 		if w.StoreError != nil {
-			add(w, Finding{Severity: trouble.After(w.FailingFor, archivecall.FailureGrace), Cause: w.StoreError.Cause,
-				Fix: Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)})
+			add(w, finding.BackupStoreFails.With(finding.Finding{Severity: finding.WarningAfter(w.FailingFor, archivecall.FailureGrace),
+				Cause: string(w.StoreError.Cause),
+				Fix:   Fix(w.StoreError.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.StoreError.Cause, w.StoreError.Text)}))
 		}
 		if w.Silent {
-			add(w, Finding{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Fix: "Ask again."})
+			add(w, finding.BackupUnanswered.With(finding.Finding{Text: "no answer on the backups", Fix: "Ask again."}))
 		}
 		// Use the lowest severity, because this setup is common in a first trial. The doctor command reports it.
 		if w.SharesDisk {
-			add(w, Finding{Severity: trouble.Passing, Cause: SharesDisk, Fix: "Mount another disk there, or use S3.",
-				Text: "the store is on the disk of the data directory, and is lost with it"})
+			add(w, finding.BackupSharesDisk.With(finding.Finding{Severity: finding.Passing, Fix: "Mount another disk there, or use S3.",
+				Text: "the store is on the disk of the data directory, and is lost with it"}))
 		}
 		if len(w.Failing) > 0 {
-			all = append(all, Finding{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Fix: Fix(w.Failing[0].Cause),
-				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))})
+			all = append(all,
+				finding.BackupPartitionFails.With(finding.Finding{Cause: string(w.Failing[0].Cause), Fix: Fix(w.Failing[0].Cause),
+					Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, partitionsText(w.Failing, len(w.Failing)))}))
 		}
 	}
 	for cause, ids := range byCause {
@@ -185,39 +168,42 @@ func brokerFindings(s archivecall.Status) (all []Finding) {
 		t.Text = fmt.Sprintf("broker %s: %s", strings.Join(ids, ", "), t.Text)
 		all = append(all, t)
 	}
-	slices.SortFunc(all, func(x, y Finding) int { return strings.Compare(x.Text, y.Text) })
+	slices.SortFunc(all, func(x, y finding.Finding) int { return strings.Compare(x.Text, y.Text) })
 	return all
 }
 
 // restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
 // reject writes and have only some of their records.
-func restoreFinding(r archivecall.RestoreStatus) Finding {
+func restoreFinding(r archivecall.RestoreStatus) finding.Finding {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or give up what is lost with `holdfast archive finish %d`.",
 		r.Number)
 	if why := ExpiryOf(r); why != nil {
-		return Finding{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Fix: ExpiryFix(r.Number)}
+		return finding.RestorePointExpired.With(finding.Finding{Cause: string(why.Cause), Text: name + " cannot end: " + why.Text,
+			Fix: ExpiryFix(r.Number)})
 	}
 	if i := slices.IndexFunc(r.Problems, func(n archivecall.PartitionError) bool { return n.Cause.IsDamage() }); i >= 0 {
-		return Finding{Severity: trouble.Problem, Cause: r.Problems[i].Cause, Fix: "Put the object back, and it goes on. " + giveUp,
-			Text: name + " has stopped in " + partitionsText(r.Problems[i:i+1], 1)}
+		return finding.RestoreStopped.With(finding.Finding{Cause: string(r.Problems[i].Cause),
+			Fix:  "Put the object back, and it goes on. " + giveUp,
+			Text: name + " has stopped in " + partitionsText(r.Problems[i:i+1], 1)})
 	}
 	switch {
 	case r.Phase == "creating":
-		return Finding{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
-			Fix: "If its command has ended, run that again."}
+		return finding.RestoreInterrupted.With(finding.Finding{Text: name + " has not created all of its topics",
+			Fix: "If its command has ended, run that again."})
 	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
-		return Finding{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
-			Fix: "Put the object back, and it goes on. " + giveUp}
+		return finding.RestoreStopped.With(finding.Finding{Cause: string(r.Stalled.Cause),
+			Text: name + " cannot read its point: " + r.Stalled.Text,
+			Fix:  "Put the object back, and it goes on. " + giveUp})
 	case r.Stalled != nil:
-		return Finding{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
-			Fix: Fix(r.Stalled.Cause)}
+		return finding.RestoreRunning.With(finding.Finding{Cause: string(r.Stalled.Cause), Text: name + " cannot end: " + r.Stalled.Text,
+			Fix: Fix(r.Stalled.Cause)})
 	case len(r.Problems) > 0:
-		return Finding{Severity: trouble.Warning, Cause: r.Problems[0].Cause, Fix: Fix(r.Problems[0].Cause),
-			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))}
+		return finding.RestoreRunning.With(finding.Finding{Cause: string(r.Problems[0].Cause), Fix: Fix(r.Problems[0].Cause),
+			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))})
 	}
-	return Finding{Severity: trouble.Warning, Cause: Restoring, Fix: "`holdfast archive status` shows how far it has come.",
-		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
+	return finding.RestoreRunning.With(finding.Finding{Fix: "`holdfast archive status` shows how far it has come.",
+		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)})
 }
 
 // ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise

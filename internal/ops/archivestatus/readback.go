@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -21,7 +21,7 @@ const endRestore = "While a restore runs, backups are read for only a fifth of t
 
 // readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
 // reads are falling behind.
-func readBackFindings(s archivecall.Status) (all []Finding) {
+func readBackFindings(s archivecall.Status) (all []finding.Finding) {
 	r := s.Reading
 	if r == nil {
 		return nil
@@ -40,44 +40,45 @@ func readBackFindings(s archivecall.Status) (all []Finding) {
 		if scrubFix = endRestore; !s.IsTiered {
 			unreadFix, text = endRestore, "reading back and scrubbing take turns with a restore"
 		}
-		all = append(all, Finding{Severity: trouble.Passing, Cause: Yielding, Text: text, Fix: "The pauses end with the restore."})
+		all = append(all, finding.BackupScrubYields.With(finding.Finding{Text: text, Fix: "The pauses end with the restore."}))
 	}
 	if age := s.VerifiedExposure(); age > s.VerifiedAgeMax() && r.Unread > 0 {
 		text := fmt.Sprintf("the newest verified restore point began %s ago", units.Duration(age))
 		if r.Verified == "" {
 			text = "no restore point is verified"
 		}
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unread, Fix: unreadFix,
+		all = append(all, finding.BackupUnverified.With(finding.Finding{Fix: unreadFix,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, units.PluralAs(r.Unread, "point is", "points are"),
-				r.NextPercent, r.Next)})
+				r.NextPercent, r.Next)}))
 	}
 	if isOverdue {
-		all = append(all, Finding{Severity: trouble.Warning, Cause: Unscrubbed, Fix: scrubFix,
-			Text: fmt.Sprintf("some objects of the archive have not been read for %s", units.Duration(r.ScrubAge))})
+		all = append(all, finding.BackupScrubLate.With(finding.Finding{Fix: scrubFix,
+			Text: fmt.Sprintf("some objects of the archive have not been read for %s", units.Duration(r.ScrubAge))}))
 	}
 	if w := s.Watch; w != nil && w.ReadError != nil {
 		why := w.ReadError
-		all = append(all, Finding{Severity: trouble.After(w.ReadFailingFor, archivecall.FailureGrace), Cause: why.Cause,
-			Fix: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
+		all = append(all, finding.BackupReadBackFails.With(finding.Finding{Severity: finding.WarningAfter(w.ReadFailingFor,
+			archivecall.FailureGrace), Cause: string(why.Cause),
+			Fix: Fix(why.Cause), Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)}))
 	}
 	return all
 }
 
-func lostFinding(r *archivecall.ReadBackStatus) Finding {
+func lostFinding(r *archivecall.ReadBackStatus) finding.Finding {
 	first := r.Lost[0]
 	if !slices.ContainsFunc(r.Lost, func(e archivecall.PartitionError) bool { return e.Cause != objects.Failing }) {
-		return Finding{Severity: trouble.Problem, Cause: EvictedLost,
+		return finding.EvictedLost.With(finding.Finding{
 			Text: "the only copy of records cannot be read, and their readers wait: " + DamageText(r.Lost, r.LostCount),
 			Fix: fmt.Sprintf("The objects may be intact. Check their storage class, their encryption key and the store's own log. If "+
-				"their data is gone for good, see `%s`.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))}
+				"their data is gone for good, see `%s`.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))})
 	}
-	return Finding{Severity: trouble.Problem, Cause: EvictedLost,
+	return finding.EvictedLost.With(finding.Finding{
 		Text: "the store has lost the only copy of records, and their readers wait: " + DamageText(r.Lost, r.LostCount),
 		Fix: fmt.Sprintf("Put the objects back, as from older versions in the bucket, and readers go on. If they are gone for good, "+
-			"`%s` shows what is lost, and can give it up.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))}
+			"`%s` shows what is lost, and can give it up.", shell.Holdfast("topic recover", first.Topic).With("-p", first.Partition))})
 }
 
-func damageFinding(r *archivecall.ReadBackStatus) Finding {
+func damageFinding(r *archivecall.ReadBackStatus) finding.Finding {
 	text := "more objects of the archive were damaged than can be named, so no point counts as verified until the next scrub"
 	switch {
 	case r.DamagedPoints > 0:
@@ -89,10 +90,10 @@ func damageFinding(r *archivecall.ReadBackStatus) Finding {
 	if r.Uncounted && r.DamageCount > 0 {
 		text += "; there are more than can be named"
 	}
-	return Finding{Severity: trouble.Warning, Cause: Damaged, Text: text,
+	return finding.BackupDamaged.With(finding.Finding{Text: text,
 		Fix: "What the logs still have is uploaded again by itself, and `holdfast archive list` marks the verified restore points as " +
 			"sound. The others are whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the " +
-			"store's disks."}
+			"store's disks."})
 }
 
 // DamageText describes the first damaged object in `notes`, and says how many more of the `count` damaged objects

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
@@ -17,43 +18,24 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Level is the severity of a Finding.
-type Level string
-
-// These are the values of Level.
-const (
-	Problem Level = "problem" // the migration will not work until this is fixed
-	Warning Level = "warning" // the migration works, but something will differ from the source
-	Fine    Level = "ok"
-)
-
-// Finding is one result of the pre-migration check.
-type Finding struct {
-	Level Level `json:"level"`
-	// About is one of: source, topics, settings, disks, groups, users, acls, quotas, readers, defaults or schemas.
-	About string `json:"about"`
-	Text  string `json:"text"`
-	// Names lists all topics, groups, users or ACLs that the finding is about.
-	Names []string `json:"names,omitzero"`
-	Fix   string   `json:"cure,omitzero"`
-}
-
 // Report is the result of the pre-migration check, which looks for anything that would not work in this cluster.
 type Report struct {
 	Link     string          `json:"link"`
-	Findings []Finding       `json:"findings"`
+	Findings Findings        `json:"findings"`
 	Topics   []PlannedMirror `json:"topics,omitzero"`
 }
 
 // Count returns the number of findings with the given level.
-func (r Report) Count(level Level) int {
-	return len(slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Level != level }))
+func (r Report) Count(level finding.Severity) int {
+	return len(slices.DeleteFunc(slices.Clone(r.Findings), func(f finding.Finding) bool { return f.Severity != level }))
 }
 
-func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
+func (r *Report) add(f finding.Finding) {
+	r.Findings = append(r.Findings, finding.MigrationCheck.With(f))
+}
 
 // addIfAny adds the finding only if its Names list is not empty.
-func (r *Report) addIfAny(f Finding) {
+func (r *Report) addIfAny(f finding.Finding) {
 	if len(f.Names) > 0 {
 		r.add(f)
 	}
@@ -61,8 +43,8 @@ func (r *Report) addIfAny(f Finding) {
 
 // conclude adds an "ok" finding for the area `about`, unless the report already has a finding for that area.
 func (r *Report) conclude(about, format string, args ...any) {
-	if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.About == about }) {
-		r.add(Finding{Level: Fine, About: about, Text: fmt.Sprintf(format, args...)})
+	if !slices.ContainsFunc(r.Findings, func(f finding.Finding) bool { return f.Subject == about }) {
+		r.add(finding.Finding{Severity: finding.Passing, Subject: about, Text: fmt.Sprintf(format, args...)})
 	}
 }
 
@@ -73,7 +55,7 @@ func (r *Report) addSourceError(about string, err error) error {
 	if !is {
 		return err
 	}
-	f := Finding{Level: Problem, About: about, Text: why.Text}
+	f := finding.Finding{Severity: finding.Problem, Subject: about, Text: why.Text}
 	if why.Cause != mirrorsource.Failed {
 		f.Fix = Fix(r.Link, why.Cause)
 	}
@@ -141,23 +123,25 @@ func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) er
 		return fmt.Errorf("ask %s for its cluster id: %w", l.Conn.Target, err)
 	}
 	if here.Cluster == sourceID {
-		r.add(Finding{Level: Problem, About: "source", Text: "the link leads to this very cluster: both have the id " + sourceID,
-			Fix: fmt.Sprintf("Point mirror.link.%s.bootstrap.servers at the cluster to copy from", l.Name)})
+		r.add(finding.Finding{Severity: finding.Problem, Subject: "source",
+			Text: "the link leads to this very cluster: both have the id " + sourceID,
+			Fix:  fmt.Sprintf("Point mirror.link.%s.bootstrap.servers at the cluster to copy from", l.Name)})
 	}
 	return nil
 }
 
 func (r *Report) checkOmitted(plan CopyPlan) {
 	for _, text := range plan.PatternWarnings {
-		r.add(Finding{Level: Warning, About: "topics", Text: text})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "topics", Text: text})
 	}
 	if plan.Unmatched.Count > 0 && len(plan.status.Topics) == 0 {
-		r.add(Finding{Level: Warning, About: "topics",
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "topics",
 			Text: fmt.Sprintf("the pattern leaves out %d of the source: %s", plan.Unmatched.Count, plan.Unmatched)})
 	}
 	if left := sampleOf(unmirrored(plan.cluster, plan.status)); left.Count > 0 && len(plan.status.Topics) > 0 {
-		r.add(Finding{Level: Warning, About: "topics", Text: fmt.Sprintf("no mirror here for %d of the source: %s", left.Count, left),
-			Fix: CopyMore(r.Link, plan.Pattern)})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "topics",
+			Text: fmt.Sprintf("no mirror here for %d of the source: %s", left.Count, left),
+			Fix:  CopyMore(r.Link, plan.Pattern)})
 	}
 }
 
@@ -170,23 +154,24 @@ func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 		case t.Error != nil && t.Error.Cause == mirrorsource.NameTaken:
 			taken = append(taken, t.Topic)
 		case t.Error != nil:
-			r.add(Finding{Level: Problem, About: "topics", Text: t.Error.Text, Names: []string{t.Topic}})
+			r.add(finding.Finding{Severity: finding.Problem, Subject: "topics", Text: t.Error.Text, Names: []string{t.Topic}})
 		}
 		if slices.Contains(unreadable, t.Topic) {
 			unread = append(unread, t.Topic)
 		}
 	}
 	if len(plan.Topics) == 0 {
-		r.add(Finding{Level: Problem, About: "topics", Text: "no topic matches, or the source hides them from the link's user",
-			Fix: "The pattern is for whole names. The user needs DESCRIBE on the topics"})
+		r.add(finding.Finding{Severity: finding.Problem, Subject: "topics",
+			Text: "no topic matches, or the source hides them from the link's user",
+			Fix:  "The pattern is for whole names. The user needs DESCRIBE on the topics"})
 	}
-	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "these names are taken here", Names: taken,
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "topics", Text: "these names are taken here", Names: taken,
 		Fix: Fix(r.Link, mirrorsource.NameTaken)})
-	r.addIfAny(Finding{Level: Problem, About: "topics", Text: "the link's user may not read these", Names: unread,
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "topics", Text: "the link's user may not read these", Names: unread,
 		Fix: "Give it READ on them at the source"})
 	r.conclude("topics", "%d with %d partition(s) can be copied", len(plan.Topics), partitions)
 	if len(plan.Unidentified) > 0 {
-		r.add(Finding{Level: Warning, About: "topics", Text: UnidentifiedWarning})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "topics", Text: UnidentifiedWarning})
 	}
 }
 
@@ -208,27 +193,30 @@ func (r *Report) checkSettings(topics []string, settings map[string]map[string]s
 			byText[text] = append(byText[text], name)
 		}
 	}
-	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "the source does not tell them, so these topics cannot be promoted",
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "settings",
+		Text:  "the source does not tell them, so these topics cannot be promoted",
 		Names: hidden, Fix: "Give the link's user DESCRIBE_CONFIGS on them at the source"})
-	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "these topics have a message format from before Kafka 0.11", Names: old,
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "settings",
+		Text: "these topics have a message format from before Kafka 0.11", Names: old,
 		Fix: "Raise message.format.version at the source, and let retention delete the old messages"})
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
-		r.add(Finding{Level: Warning, About: "settings", Text: text, Names: byText[text]})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "settings", Text: text, Names: byText[text]})
 	}
 	r.conclude("settings", "all that matter are copied")
-	r.addIfAny(Finding{Level: Warning, About: "topics", Text: "compacted topics are read in full once more before their promotion",
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "topics",
+		Text:  "compacted topics are read in full once more before their promotion",
 		Names: compacted, Fix: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
 }
 
 func (r *Report) checkDiskSpace(room ops.DiskSpace) {
-	f := Finding{Level: Fine, About: "disks", Text: room.String()}
+	f := finding.Finding{Severity: finding.Passing, Subject: "disks", Text: room.String()}
 	switch {
 	case room.IsShort():
-		f.Level, f.Fix = Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
+		f.Severity, f.Fix = finding.Problem, "Add disks or brokers, choose fewer topics, or lower the retention at the source"
 	case room.Needed == NotKnown:
-		f.Level, f.Fix = Warning, accessFix
+		f.Severity, f.Fix = finding.Warning, accessFix
 	case room.Free == NotKnown:
-		f.Level = Warning
+		f.Severity = finding.Warning
 	}
 	r.add(f)
 }
@@ -288,18 +276,22 @@ func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here 
 			taken = append(taken, g.Name)
 		}
 	}
-	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "groups", Text: "the source does not tell their offsets", Names: hidden,
 		Fix: "Give the link's user DESCRIBE on all groups at the source"})
-	r.addIfAny(Finding{Level: Warning, About: "groups", Names: sharing,
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups", Names: sharing,
 		Text: "of these share groups the start offsets and settings are copied, so jobs that were finished out of order come again",
 		Fix:  "Copy their dead letter topics too. Those take dead letters once they are promoted"})
-	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups",
+		Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Fix: "Give offset.metadata.max.bytes here the value that it has at the source"})
-	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Fix: StreamsFix})
+	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "groups", Text: "these are streams groups", Names: streams,
+		Fix: StreamsFix})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
-	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
-		Fix: "Copy all topics of a group, since its consumers read from one cluster"})
-	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these exist here already, and keep offsets that are higher here",
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups", Text: "these also read topics that are not copied",
+		Names: split,
+		Fix:   "Copy all topics of a group, since its consumers read from one cluster"})
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups",
+		Text:  "these exist here already, and keep offsets that are higher here",
 		Names: taken})
 }
 
@@ -311,21 +303,22 @@ func (r *Report) checkAccess(told mirrorsource.Access, here grants) {
 		about, cure string
 		untold      *mirrorsource.Error
 		missing     []string
-		level       Level
+		level       finding.Severity
 	}{
-		{"users", "Passwords cannot be copied: `holdfast user create NAME --ask-password`", told.UsersError, users, Problem},
-		{"acls", file, told.ACLsError, rules, Problem},
-		{"quotas", file, told.QuotasError, quotas, Warning},
+		{"users", "Passwords cannot be copied: `holdfast user create NAME --ask-password`", told.UsersError, users, finding.Problem},
+		{"acls", file, told.ACLsError, rules, finding.Problem},
+		{"quotas", file, told.QuotasError, quotas, finding.Warning},
 	} {
 		if part.untold != nil {
-			r.add(Finding{Level: Warning, About: part.about, Text: "they are not known: " + part.untold.Text, Fix: accessFix})
+			r.add(finding.Finding{Severity: finding.Warning, Subject: part.about, Text: "they are not known: " + part.untold.Text,
+				Fix: accessFix})
 		}
-		r.addIfAny(Finding{Level: part.level, About: part.about, Text: "missing here", Names: part.missing, Fix: part.cure})
+		r.addIfAny(finding.Finding{Severity: part.level, Subject: part.about, Text: "missing here", Names: part.missing, Fix: part.cure})
 		r.conclude(part.about, "none is missing here")
 	}
-	level := Warning
+	level := finding.Warning
 	if there.denies {
-		level = Problem
+		level = finding.Problem
 	}
-	r.addIfAny(Finding{Level: level, About: "acls", Text: "these cannot be had here", Names: there.unsupported})
+	r.addIfAny(finding.Finding{Severity: level, Subject: "acls", Text: "these cannot be had here", Names: there.unsupported})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorsource"
 )
 
@@ -19,7 +20,7 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 		{Name: "wordy", Commits: []mirrorsource.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
 	}, topics, nil)
 	for text, want := range map[string]string{"before Kafka 0.11": "old", "share groups": "workers", "metadata": "wordy"} {
-		if !slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		if !slices.ContainsFunc(r.Findings, func(f finding.Finding) bool {
 			return strings.Contains(f.Text, text) && slices.Equal(f.Names, []string{want})
 		}) {
 			t.Errorf("no finding about %s names just %s: %+v", text, want, r.Findings)

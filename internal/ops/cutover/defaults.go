@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/shell"
@@ -15,7 +16,8 @@ import (
 // copy their own configs, but groups and the topics that are created later use the defaults.
 func (r *Report) checkDefaults(there, here map[string]string) {
 	if there == nil {
-		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Fix: accessFix})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "defaults", Text: "those of the source's brokers are not known",
+			Fix: accessFix})
 		return
 	}
 	for _, x := range mirrorsource.CompareDefaults(there, here) {
@@ -24,7 +26,7 @@ func (r *Report) checkDefaults(there, here map[string]string) {
 		if _, err := key.Parse(x.From); err != nil || key.Ignored != "" {
 			fix = "Holdfast does not support the source's value, so check that no client depends on it"
 		}
-		r.add(Finding{Level: Warning, About: "defaults", Fix: fix,
+		r.add(finding.Finding{Severity: finding.Warning, Subject: "defaults", Fix: fix,
 			Text: fmt.Sprintf("%s is %s at the source and %s here, which counts for %s", x.Key, x.From, x.To, x.Affects)})
 	}
 	r.conclude("defaults", "none that both clusters report changes what clients see")
@@ -40,7 +42,7 @@ func (r *Report) checkSuperUsers(told mirrorsource.Access, here grants, settings
 	if told.Open {
 		return
 	}
-	f := Finding{Level: Warning, About: "users", Text: supersKnown,
+	f := finding.Finding{Severity: finding.Warning, Subject: "users", Text: supersKnown,
 		Fix: "Give each one that clients use its ACLs here, such as `holdfast acl grant admin NAME`"}
 	if told.Broker[supersKey] == mirrorsource.Hidden {
 		f.Text = supersUntold
@@ -77,7 +79,7 @@ func (r *Report) checkRegistry(plan CopyPlan) {
 	if _, has := plan.cluster.Topics[registryTopic]; !has || watch != nil && watch.Schemas != nil && watch.Schemas.URL != "" {
 		return
 	}
-	r.add(Finding{Level: Warning, About: "schemas",
+	r.add(finding.Finding{Severity: finding.Warning, Subject: "schemas",
 		Text: "the source has the topic " + registryTopic + " of a schema registry, and a mirror of that topic registers no schema here",
 		Fix: fmt.Sprintf("Run `%s`, unless %s%s.schema.registry.url names the registry", shell.Holdfast("schema import", "URL"),
 			config.LinkPrefix, r.Link)})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -22,7 +23,7 @@ func TestCheck_NamesDefaultsSuperUsersAndTheRegistry(t *testing.T) {
 	r.checkRegistry(CopyPlan{cluster: mirrorsource.Cluster{Topics: map[string]mirrorsource.Topic{"_schemas": {}}}})
 	r.checkRegistry(CopyPlan{})
 	want := []string{"Set auto.create.topics.enable=true here", "super.users need no ACL", "[User:ops]", "holdfast schema import URL"}
-	if !slices.EqualFunc(r.Findings, want, func(f Finding, text string) bool { return strings.Contains(fmt.Sprint(f), text) }) {
+	if !slices.EqualFunc(r.Findings, want, func(f finding.Finding, text string) bool { return strings.Contains(fmt.Sprint(f), text) }) {
 		t.Errorf("got %+v, want %q", r.Findings, want)
 	}
 }

@@ -20,6 +20,7 @@
 //	failback_window.go how long promoted topics can fail back
 //	snapshot.go        the source's state of some topics at one time
 //	check.go           the pre-migration check: what would not work in this cluster
+//	check_output.go    how the findings of that check are printed
 //	settings.go        which topic configs of the source are not copied
 //	access.go          missing users, ACLs and quotas, and their export file
 //	readers.go         who may read in only one cluster

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
@@ -132,32 +133,36 @@ func (r *Report) checkReaders(told mirrorsource.Access, here grants, settings ma
 	case isOpen && !enforces(settings):
 		r.conclude(about, "everybody may read on both sides")
 	case isOpen:
-		r.add(Finding{Level: Warning, About: about, Text: "everybody may read at the source, and here only those whom an ACL lets",
-			Fix: "Give each application a login and its ACLs, with `holdfast acl grant`"})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: about,
+			Text: "everybody may read at the source, and here only those whom an ACL lets",
+			Fix:  "Give each application a login and its ACLs, with `holdfast acl grant`"})
 	case isGuarded && !enforces(settings):
-		r.add(Finding{Level: Problem, About: about, Text: "the source goes by its ACLs, and here everybody may read the copies",
-			Fix: "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
+		r.add(finding.Finding{Severity: finding.Problem, Subject: about,
+			Text: "the source goes by its ACLs, and here everybody may read the copies",
+			Fix:  "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
 	case !isGuarded || told.ACLsError != nil || told.Broker == nil:
-		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Fix: accessFix})
+		r.add(finding.Finding{Severity: finding.Warning, Subject: about, Text: "it is not known who may read at the source",
+			Fix: accessFix})
 	default:
 		r.compareReadPolicies(readPolicyOf(grantsOf(told), told.Broker), readPolicyOf(here, settings), topics)
 		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey},
 			func(key string) bool { return told.Broker[key] != mirrorsource.Hidden })
-		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
+		r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: about,
+			Text: "the source hides these settings, so they count as not set", Names: hidden,
 			Fix: "Compare them in the brokers' files"})
 		r.conclude(about, "the same logins may read on both sides")
 	}
 }
 
 func (r *Report) compareReadPolicies(there, here readPolicy, topics []string) {
-	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source",
+	more := finding.Finding{Severity: finding.Warning, Subject: "readers", Text: "these may read here, and not at the source",
 		Names: here.extraReaders(there, topics),
 		Fix:   "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
 	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(wildcardPrincipal)+" ") }) {
-		more.Level = Problem
+		more.Severity = finding.Problem
 	}
 	r.addIfAny(more)
-	r.addIfAny(Finding{Level: Warning, About: "readers", Text: "these may read at the source, and not here",
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "readers", Text: "these may read at the source, and not here",
 		Names: there.extraReaders(here, topics), Fix: "Give them ACLs here"})
 }
 
@@ -166,7 +171,8 @@ func (r *Report) compareReadPolicies(there, here readPolicy, topics []string) {
 func (r *Report) checkLogins(there, here grants) {
 	both := slices.DeleteFunc(slices.Clone(there.users), func(name string) bool { return !slices.Contains(here.users, name) })
 	if len(both) > 0 {
-		r.add(Finding{Level: Fine, About: "users", Text: "passwords cannot be copied or compared, so try a login of", Names: both})
+		r.add(finding.Finding{Severity: finding.Passing, Subject: "users",
+			Text: "passwords cannot be copied or compared, so try a login of", Names: both})
 	}
 	var others, groups []string
 	for _, rule := range there.rules {
@@ -180,10 +186,12 @@ func (r *Report) checkLogins(there, here grants) {
 			others = append(others, name)
 		}
 	}
-	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these have ACLs at the source, and log in there in a way that does not move",
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "users",
+		Text:  "these have ACLs at the source, and log in there in a way that does not move",
 		Names: slices.Compact(slices.Sorted(slices.Values(others))),
 		Fix:   "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
-	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these groups have ACLs at the source, and only tokens name their members",
+	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "users",
+		Text:  "these groups have ACLs at the source, and only tokens name their members",
 		Names: slices.Compact(slices.Sorted(slices.Values(groups))),
 		Fix:   "Set " + config.GroupsClaimKey + " on the brokers here, and check that your identity provider uses the same names"})
 }

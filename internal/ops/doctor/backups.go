@@ -1,11 +1,10 @@
 package doctor
 
 import (
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/trouble"
 )
 
 // addTiers marks the tiered topics. `tiered` may also have a deleted topic with the name of a live topic.
@@ -20,51 +19,45 @@ func addTiers(c *risk.Cluster, tiered map[string]archivecall.TieredTopic) {
 	}
 }
 
+// backupEffects says what follows from the findings about backups that the doctor reports under their own code.
+var backupEffects = map[*finding.Kind]string{
+	finding.BackupSharesDisk:    "one disk takes a replica and the backup with it",
+	finding.BackupLifecycleRule: "the bucket removes objects that the archive needs",
+	finding.BackupRetrievalFees: "the store charges for every byte that the scrub reads",
+	finding.BackupTokenExpires:  "the brokers will lose access to the store",
+	finding.TierUnversioned:     "a mistaken deletion in the bucket loses old records of tiered topics",
+	finding.TierRulesUnchecked:  "a lifecycle rule could remove old records of tiered topics unnoticed",
+	finding.TierEvictionStuck:   "tiered topics fill the disks",
+	finding.TierRetentionStuck:  "tiered topics keep records beyond their retention",
+	finding.TierUnreadable:      "consumers cannot read old records of tiered topics",
+	finding.TierNearLimit:       "a tiered partition will stop evicting, and fill the disks",
+	finding.TierNeverEvicts:     "tiering frees no disk space",
+	finding.TierScrubTooSlow:    "damage to evicted records is found later than the settings ask",
+}
+
 // addBackups adds a finding, which applies to all topics, for each problem that makes the backups lag or could
 // destroy them together with a replica.
-func addBackups(c *risk.Cluster, problems []archivestatus.Finding, err error) {
+func addBackups(c *risk.Cluster, problems []finding.Finding, err error) {
 	if err != nil {
 		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 	}
 	for _, x := range problems {
-		f := risk.Finding{Level: risk.Warning, Cause: risk.BackupBehind, What: "a restore would lack records", Why: display.Clean(x.Text),
-			Advice: x.Fix}
-		switch {
-		case x.Cause == archivestatus.SharesDisk:
-			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"
-		case x.Cause == archivestatus.LifecycleRule:
-			f.Cause, f.What = risk.BackupLifecycleRule, "the bucket removes objects that the archive needs"
-		case x.Cause == archivestatus.RetrievalFees:
-			f.Cause, f.What = risk.BackupRetrievalFees, "the store charges for every byte that the scrub reads"
-		case x.Cause == archivestatus.TokenExpires:
-			f.Cause, f.What = risk.BackupTokenExpires, "the brokers will lose access to the store"
-		case x.Cause == archivestatus.Unversioned:
-			f.Cause, f.What = risk.TierUnversioned, "a mistaken deletion in the bucket loses old records of tiered topics"
-		case x.Cause == archivestatus.RulesUnchecked:
-			f.Cause, f.What = risk.TierRulesUnchecked, "a lifecycle rule could remove old records of tiered topics unnoticed"
-		case x.Cause == archivestatus.EvictionStuck, x.Cause == archivestatus.BacklogGrows:
-			f.Cause, f.What = risk.TierEvictionStuck, "tiered topics fill the disks"
-		case x.Cause == archivestatus.RetentionStuck:
-			f.Cause, f.What = risk.TierRetentionStuck, "tiered topics keep records beyond their retention"
-		case x.Cause == archivestatus.TierUnreadable:
-			f.Cause, f.What = risk.TierUnreadable, "consumers cannot read old records of tiered topics"
-		case x.Cause == archivestatus.EvictedLost:
-			f.Cause, f.What = risk.TierUnreadable, "acknowledged records of tiered topics are lost, unless their objects are put back"
-			f.Level = risk.CanLose
-			c.TierFindings = append(c.TierFindings, f)
-			continue
-		case x.Cause == archivestatus.TierNearLimit:
-			f.Cause, f.What = risk.TierNearLimit, "a tiered partition will stop evicting, and fill the disks"
-		case x.Cause == archivestatus.NeverEvicts:
-			f.Cause, f.What = risk.TierNeverEvicts, "tiering frees no disk space"
-		case x.Cause == archivestatus.ScrubTooSlow:
-			f.Cause, f.What = risk.TierScrubTooSlow, "damage to evicted records is found later than the settings ask"
-		case x.Cause == archivestatus.Unanswered:
-			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
-			continue
-		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == archivestatus.TooManyPoints, x.Cause == archivestatus.ExpiryBlocked:
-			continue
+		if x.Kind == finding.TierBacklogGrows || x.Kind == finding.RestoreEvictionBlocked {
+			x.Kind = finding.TierEvictionStuck
 		}
-		c.BackupFindings = append(c.BackupFindings, f)
+		f := finding.Finding{Severity: finding.Warning, Text: backupEffects[x.Kind], Why: display.Clean(x.Text), Fix: x.Fix}
+		switch {
+		case f.Text != "":
+			c.BackupFindings = append(c.BackupFindings, x.Kind.With(f))
+		case x.Kind == finding.EvictedLost:
+			f.Text = "acknowledged records of tiered topics are lost, unless their objects are put back"
+			c.TierFindings = append(c.TierFindings, finding.TierUnreadable.With(f).As(finding.CanLose))
+		case x.Kind == finding.BackupUnanswered:
+			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
+		case x.Severity == finding.Passing, x.Restore != 0, x.Kind == finding.BackupTooManyPoints, x.Kind == finding.BackupExpiryBlocked:
+		default:
+			f.Text = "a restore would lack records"
+			c.BackupFindings = append(c.BackupFindings, finding.BackupBehind.With(f))
+		}
 	}
 }

@@ -35,7 +35,7 @@ func TestBackups_RulesOfTheStore(t *testing.T) {
 			health += fmt.Sprint(f.Severity)
 		}
 		for _, f := range cluster.BackupFindings {
-			doctor += fmt.Sprint(f.Cause)
+			doctor += fmt.Sprint(f.Kind)
 		}
 		if health != c.health || doctor != c.doctor {
 			t.Errorf("%+v: got the findings %v and %v", c, findings, cluster.BackupFindings)

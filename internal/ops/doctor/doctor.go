@@ -12,8 +12,16 @@ import (
 )
 
 // Survey gathers the facts about the named topics, or about all topics if none are named, including their
-// producers, mirror links and backups.
+// producers, groups, mirror links and backups. The doctor and the console's Overview both assess its result.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
+	facts, err := surveyWithoutGroups(ctx, a, adm, topics)
+	if err == nil {
+		addReaders(ctx, a, &facts)
+	}
+	return facts, err
+}
+
+func surveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
 		return risk.Cluster{}, err
@@ -38,7 +46,7 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 
 // OfTopic assesses the risks of one topic, without looking at its consumer groups.
 func OfTopic(ctx context.Context, a *ops.Conn, adm *kadm.Client, name string) (risk.TopicReport, error) {
-	facts, err := Survey(ctx, a, adm, []string{name})
+	facts, err := surveyWithoutGroups(ctx, a, adm, []string{name})
 	if err != nil {
 		return risk.TopicReport{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
@@ -43,16 +44,16 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != nil && !b.Listens && !b.Unlisted, Unreliable: b.WhyUnreliable(),
 			IsFencedButRunning: b.Fenced && b.Listens && !b.Unlisted}
 		x.Facts = b.Facts
-		x.Temporary = b.Has(healthcheck.TemporaryDirectory)
-		x.AtConnectionLimit = b.Has(healthcheck.ConnectionLimit)
+		x.Temporary = b.Has(finding.TemporaryDirectory) || b.Has(finding.VolatileFileSystem)
+		x.AtConnectionLimit = b.Has(finding.ConnectionLimit)
 		switch {
-		case b.Has(healthcheck.DiskHangs):
+		case b.Has(finding.DiskHangs):
 			x.Impairment = risk.DiskHangs
-		case b.Has(healthcheck.StorageFailed):
+		case b.Has(finding.StorageFailed):
 			x.Impairment = risk.DiskFailed
-		case b.Has(healthcheck.DiskFull):
+		case b.Has(finding.DiskFull):
 			x.Impairment = risk.DiskFull
-		case b.Has(healthcheck.Demoted):
+		case b.Has(finding.Demoted):
 			x.Impairment = risk.Demoted
 		}
 		at := slices.IndexFunc(m.Brokers, func(listed kadm.BrokerDetail) bool { return listed.NodeID == int32(b.ID) })

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
@@ -24,7 +25,7 @@ func TestMirrors_EachUntieredTopicGetsItsCommand(t *testing.T) {
 		"`holdfast topic alter LINK --set remote.storage.enable=true --set local.retention.bytes=5`",
 	} {
 		got := c.Topics[i].MirrorFindings
-		if len(got) != 1 || got[0].Cause != risk.MirrorNotTiered || !strings.Contains(got[0].Advice, want) {
+		if len(got) != 1 || got[0].Kind != finding.MirrorNotTiered || !strings.Contains(got[0].Fix, want) {
 			t.Errorf("%+v, want the advice %s", got, want)
 		}
 	}

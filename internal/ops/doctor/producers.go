@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -62,64 +63,65 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 }
 
-func missingTopicFindings(all []drop.MissingTopic) (list []risk.Finding) {
+func missingTopicFindings(all []drop.MissingTopic) (list []finding.Finding) {
 	missing, more := dropadvice.MissingTopics(all)
 	for _, m := range missing {
 		advice := "Correct the name in the client, or create the topic."
 		for _, further := range m.FurtherAdvice() {
 			advice += " " + further + "."
 		}
-		list = append(list, risk.Finding{Level: risk.Warning, Cause: risk.MissingTopic, What: m.What, Why: m.Why, Advice: advice,
-			Commands: []string{m.CreateCommand}})
+		list = append(list, finding.MissingTopic.With(finding.Finding{Text: m.What, Why: m.Why, Fix: advice,
+			Commands: []string{m.CreateCommand}}))
 	}
 	if more > 0 {
-		list = append(list, risk.Finding{Level: risk.Warning, Cause: risk.MissingTopic,
-			What: fmt.Sprintf("clients keep asking for %d more topic(s) that do not exist", more),
-			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list -O json"}})
+		list = append(list, finding.MissingTopic.With(finding.Finding{
+			Text: fmt.Sprintf("clients keep asking for %d more topic(s) that do not exist", more),
+			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list -O json"}}))
 	}
 	return list
 }
 
 // dropFindings returns findings for producers with errors. Errors in transactions, and errors that any client could
 // cause without authorization, yield only advice, not a warning.
-func dropFindings(all []dropadvice.Producer) (list []risk.Finding) {
+func dropFindings(all []dropadvice.Producer) (list []finding.Finding) {
 	for _, p := range dropadvice.SelectWorst(all, producersShown) {
-		f := risk.Finding{Level: risk.Safe, Cause: risk.FailedSends, What: p.Summary(), Why: p.Problems[0].Text,
-			Advice: p.Problems[0].Fix, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}}
+		f := finding.FailedSends.With(finding.Finding{Severity: finding.Passing, Text: p.Summary(), Why: p.Problems[0].Text,
+			Fix: p.Problems[0].Fix, Commands: []string{p.DescribeCommand(), p.AcceptCommand()}})
 		if p.HasDropped() {
-			f.Cause = risk.DroppedRecords
+			f.Kind = finding.DroppedRecords
 		}
 		if p.NeedsAttention() {
-			f.Level = risk.Warning
+			f.Severity = finding.Warning
 		}
 		list = append(list, f)
 	}
 	if more := len(all) - len(list); more > 0 {
-		list = append(list, risk.Finding{Level: list[len(list)-1].Level, Cause: list[len(list)-1].Cause,
-			What: fmt.Sprintf("%d more producer(s) have errors", more),
-			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --errors"}})
+		last := list[len(list)-1]
+		list = append(list, last.Kind.With(finding.Finding{Severity: last.Severity,
+			Text: fmt.Sprintf("%d more producer(s) have errors", more),
+			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --errors"}}))
 	}
 	return list
 }
 
 // adviceOnIdempotence returns advice for producers without idempotence. There is one finding per distinct fix, so
 // the list does not grow with the number of clients.
-func adviceOnIdempotence(all []dropadvice.Producer) (list []risk.Finding) {
+func adviceOnIdempotence(all []dropadvice.Producer) (list []finding.Finding) {
 	names := map[string][]string{}
 	for _, p := range all {
 		for _, t := range p.Problems {
-			if p.Written == 0 || t.Cause != dropadvice.NoIdempotence && t.Cause != dropadvice.WeakAcks {
+			if p.Written == 0 || t.Kind != finding.NoIdempotence && t.Kind != finding.WeakAcks {
 				continue
 			}
 			if names[t.Fix] == nil {
-				list = append(list, risk.Finding{Level: risk.Safe, Cause: risk.NoIdempotence, Advice: t.Fix,
-					What: "a retry can store a record twice, and no broker sees whether the client gives up"})
+				list = append(list, finding.NoIdempotence.With(finding.Finding{Fix: t.Fix,
+					Text: "a retry can store a record twice, and no broker sees whether the client gives up"}))
 			}
 			names[t.Fix] = append(names[t.Fix], p.Who())
 		}
 	}
 	for i := range list {
-		list[i].Why = "idempotence is off in " + display.SomeNames(names[list[i].Advice])
+		list[i].Why = "idempotence is off in " + display.SomeNames(names[list[i].Fix])
 	}
 	return list
 }
@@ -129,7 +131,7 @@ func addFixes(writers []risk.WeakAcksProducer, all []dropadvice.Producer) {
 	fixes := map[string]string{}
 	for _, p := range all {
 		for _, t := range p.Problems {
-			if t.Cause == dropadvice.NoAcks {
+			if t.Kind == finding.NoAcks {
 				fixes[p.ClientID] = strings.TrimSuffix(t.Fix, ".")
 			}
 		}

@@ -38,9 +38,9 @@ type groupCollector struct {
 	all     map[kafka.TopicPartition][]risk.GroupPosition
 }
 
-// AddReaders adds the groups that have unconsumed records in topics with delete retention, so that the assessment
+// addReaders adds the groups that have unconsumed records in topics with delete retention, so that the assessment
 // can warn before those records expire.
-func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
+func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
 	r := &groupCollector{conn: a, cl: a.Client, cluster: c, topics: byName(c.Topics),
 		all: map[kafka.TopicPartition][]risk.GroupPosition{}}

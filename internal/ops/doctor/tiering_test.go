@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
@@ -38,7 +39,7 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 		addBackups(&cluster, findings, nil)
 		severity, doctor, says := "", "", ""
 		for i, f := range findings {
-			severity, doctor, says = severity+string(f.Severity), doctor+string(cluster.BackupFindings[i].Cause), says+f.String()
+			severity, doctor, says = severity+f.Severity.String(), doctor+cluster.BackupFindings[i].Kind.Code, says+f.TextAndFix()
 		}
 		if severity != c.severity || doctor != c.doctor || !strings.Contains(says, c.says) {
 			t.Errorf("%+v: got %s, %s: %s", c, severity, doctor, says)
@@ -48,8 +49,8 @@ func TestTiering_WhatHealthAndDoctorSay(t *testing.T) {
 
 func TestTiering_ALostObjectIsMoreThanALateBackup(t *testing.T) {
 	var c risk.Cluster
-	addBackups(&c, []archivestatus.Finding{{Cause: archivestatus.EvictedLost}}, nil)
-	if f := c.TierFindings[0]; f.Level != risk.CanLose || f.Cause != risk.TierUnreadable || !strings.Contains(f.What, "are lost") {
+	addBackups(&c, []finding.Finding{finding.EvictedLost.New("gone")}, nil)
+	if f := c.TierFindings[0]; f.Severity != finding.CanLose || f.Kind != finding.TierUnreadable || !strings.Contains(f.Text, "are lost") {
 		t.Errorf("%+v", f)
 	}
 }

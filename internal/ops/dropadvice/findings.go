@@ -6,27 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/ops/trouble"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
 )
-
-// Cause identifies a Finding. It is either a drop.Kind or one of the risks of a producer's settings.
-type Cause string
-
-// These causes are risks of a producer's settings. They do not mean that a record was dropped.
-const (
-	NoAcks         Cause = "no-acks"
-	WeakAcks       Cause = "weak-acks"
-	NoIdempotence  Cause = "no-idempotence"
-	UnknownOutcome Cause = "unknown-fate"
-	Throttled      Cause = "throttled"
-)
-
-// Finding explains a producer error or a risk of a producer's settings. Only errors outside transactions have the
-// severity Warning.
-type Finding = trouble.Issue[Cause]
 
 const transactionsAreRepeated = "If the program repeats its failed transactions, no record is missing"
 
@@ -37,7 +21,12 @@ var meanings = map[drop.Kind]string{
 	drop.Reported:   "the program may have repeated the sends, and a record that timed out may be stored",
 }
 
-func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) Finding {
+// explainEvidence explains a producer error. Only errors outside transactions have the severity Warning.
+func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) finding.Finding {
+	kind := finding.FailedSends
+	if s.Kind == drop.Lost {
+		kind = finding.DroppedRecords
+	}
 	text := Amount(s.Kind, s.InTransaction, s.Records)
 	if s.Code != kafka.ErrNone {
 		text += " (" + s.Code.String() + ")"
@@ -53,7 +42,7 @@ func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) Finding {
 	}
 	if s.InTransaction {
 		steps := append(d.fixForError(w, s.Code), transactionsAreRepeated)
-		return Finding{Severity: trouble.Passing, Cause: Cause(s.Kind), Text: text, Fix: sentences(steps...)}
+		return kind.With(finding.Finding{Severity: finding.Passing, Cause: string(s.Kind), Text: text, Fix: sentences(steps...)})
 	}
 	var steps []string
 	switch s.Kind {
@@ -69,7 +58,7 @@ func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) Finding {
 		}
 	}
 	steps = append(steps, d.fixForError(w, s.Code)...)
-	return Finding{Severity: trouble.Warning, Cause: Cause(s.Kind), Text: text, Fix: sentences(append(steps, d.errors)...)}
+	return kind.With(finding.Finding{Cause: string(s.Kind), Text: text, Fix: sentences(append(steps, d.errors)...)})
 }
 
 // fixForError returns the steps that fix the cause of a produce error. It returns nil for errors without specific
@@ -112,18 +101,19 @@ func grantCommand(w drop.Writer) string {
 	return "holdfast acl grant producer " + user + " --topic " + topic
 }
 
-func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
-	add := func(cause Cause, text string, steps ...string) {
-		all = append(all, Finding{Severity: trouble.Passing, Cause: cause, Text: text, Fix: sentences(steps...)})
+func (d clientAdvice) risks(p *drop.Producer) (all []finding.Finding) {
+	add := func(kind *finding.Kind, text string, steps ...string) {
+		all = append(all, kind.With(finding.Finding{Severity: finding.Passing, Cause: kind.Code, Text: text, Fix: sentences(steps...)}))
 	}
 	switch p.Delivery {
 	case drop.AcksZero:
-		add(NoAcks, "with acks=0 the program never learns that a record was lost", d.delivery)
+		add(finding.NoAcks, "with acks=0 the program never learns that a record was lost", d.delivery)
 	case drop.AcksOne:
-		add(WeakAcks, "with acks=1 a retry can store a record twice, and under acks.policy=allow or warn a leader that stops can lose one",
+		add(finding.WeakAcks,
+			"with acks=1 a retry can store a record twice, and under acks.policy=allow or warn a leader that stops can lose one",
 			d.delivery)
 	case drop.AcksAll:
-		add(NoIdempotence, "without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
+		add(finding.NoIdempotence, "without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
 			d.delivery)
 	case drop.Idempotent, drop.Transactional:
 	}
@@ -132,12 +122,14 @@ func (d clientAdvice) risks(p *drop.Producer) (all []Finding) {
 		if p.Delivery == drop.Transactional {
 			steps = []string{transactionsAreRepeated}
 		}
-		add(UnknownOutcome, "brokers have rejected "+units.Plural(p.Unknown, "send")+", and cannot tell whether the records were stored "+
-			"later; a record counts once for each attempt", steps...)
+		add(finding.UnknownOutcome,
+			"brokers have rejected "+units.Plural(p.Unknown, "send")+", and cannot tell whether the records were stored "+
+				"later; a record counts once for each attempt", steps...)
 	}
 	for _, t := range p.Throttled {
-		add(Throttled, fmt.Sprintf("the quota %s has delayed this client by %s, summed over its connections, from %s to %s", t.Quota,
-			ThrottleTime(t), t.First.UTC().Format(time.RFC3339), t.Last.UTC().Format(time.RFC3339)),
+		add(finding.Throttled,
+			fmt.Sprintf("the quota %s has delayed this client by %s, summed over its connections, from %s to %s", t.Quota,
+				ThrottleTime(t), t.First.UTC().Format(time.RFC3339), t.Last.UTC().Format(time.RFC3339)),
 			"Send less, or raise the quota with `holdfast quota set`", "`holdfast quota list` shows the limit",
 			"Records that wait too long in the client time out")
 	}

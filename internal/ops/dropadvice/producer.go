@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/drop"
 )
@@ -17,7 +18,7 @@ type Producer struct {
 	drop.Producer
 	// Problems has one finding for each element of Evidence, in the same order,
 	// followed by the risks of the producer's settings.
-	Problems []Finding `json:"troubles,omitempty"`
+	Problems []finding.Finding `json:"troubles,omitempty"`
 }
 
 // Explain returns the producers with an explanation and a fix for each of their problems.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
@@ -88,7 +89,7 @@ func (s *clusterDefaults) addBroker(id kafka.BrokerID, configs []kadm.Config, st
 
 // durabilityStalls returns a problem for each older-version broker whose durability setting blocks writes. Those
 // brokers cannot report this themselves.
-func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []healthcheck.Broker) (reasons []healthcheck.Reason) {
+func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []healthcheck.Broker) (reasons []finding.Finding) {
 	var older []kafka.BrokerID
 	for _, b := range brokers {
 		if b.Older && !b.OnlyController {
@@ -101,11 +102,10 @@ func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, broker
 	seen, err := FetchDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
 	if err != nil {
 		// Missing information about an older version is always only a warning.
-		return []healthcheck.Reason{{Severity: healthcheck.Warning,
-			Text: fmt.Sprint("whether the brokers agree on durability is unknown: ", err)}}
+		return []finding.Finding{finding.OlderBrokerUnchecked.New(fmt.Sprint("whether the brokers agree on durability is unknown: ", err))}
 	}
 	for _, line := range seen.DurabilityWarnings(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
-		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Problem, Text: line})
+		reasons = append(reasons, finding.OlderDurability.New(line))
 	}
 	return reasons
 }

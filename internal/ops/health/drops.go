@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/serving/drop"
@@ -14,27 +14,25 @@ const producersShown = 10
 
 // producerWarnings returns the health messages about producer errors outside transactions, and about missing topics.
 // All are warnings, because a client must not be able to make the cluster unhealthy.
-func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
-	warn := func(text string) {
-		reasons = append(reasons, healthcheck.Reason{Severity: healthcheck.Warning, Text: text})
-	}
+func producerWarnings(r drop.Report, err error) (reasons []finding.Finding) {
+	warn := func(kind *finding.Kind, text string) { reasons = append(reasons, kind.New(text)) }
 	if err != nil {
-		warn("producer errors: " + display.Clean(err.Error()))
+		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(err.Error()))
 		return reasons
 	}
 	all := dropadvice.OutsideTransactions(dropadvice.Explain(r.Producers))
 	for _, p := range dropadvice.SelectWorst(all, producersShown) {
-		prefix := "failed sends: "
+		kind, prefix := finding.FailedSends, "failed sends: "
 		if p.HasDropped() {
-			prefix = "dropped records: "
+			kind, prefix = finding.DroppedRecords, "dropped records: "
 		}
-		warn(prefix + p.Summary() + ". See `" + p.DescribeCommand() + "`")
+		warn(kind, prefix+p.Summary()+". See `"+p.DescribeCommand()+"`")
 	}
 	if more := len(all) - producersShown; more > 0 {
-		warn(fmt.Sprintf("producer errors: and %d more. See `holdfast producer list --errors`", more))
+		warn(finding.ProducersUnlisted, fmt.Sprintf("producer errors: and %d more. See `holdfast producer list --errors`", more))
 	}
 	for _, f := range r.BlindSpots {
-		warn("producer errors: " + display.Clean(f.String()))
+		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(f.String()))
 	}
 	missing, more := dropadvice.MissingTopics(r.MissingTopics)
 	for _, m := range missing {
@@ -42,10 +40,11 @@ func producerWarnings(r drop.Report, err error) (reasons []healthcheck.Reason) {
 		for _, further := range m.FurtherAdvice() {
 			text += ". " + further
 		}
-		warn(text)
+		warn(finding.MissingTopic, text)
 	}
 	if more > 0 {
-		warn(fmt.Sprintf("missing topic: and %d more. `holdfast producer list -O json` lists all under missing_topics", more))
+		warn(finding.MissingTopic,
+			fmt.Sprintf("missing topic: and %d more. `holdfast producer list -O json` lists all under missing_topics", more))
 	}
 	return reasons
 }

@@ -1,11 +1,13 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -29,6 +31,8 @@ type Health struct {
 	// ScrubAgeSeconds is the longest time for which a closed segment may have gone without a checksum check. It is
 	// nil unless every broker reports it.
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
+	// Findings has an entry with a code for each of the Reasons and Warnings.
+	Findings []finding.Finding `json:"findings"`
 	// Summary says the same as Reasons, with a single line for all topics that have the same problem.
 	Summary []string `json:"-"`
 	// ByCause and WarningsByCause say the same as Summary and Warnings, with one line for each cause.
@@ -71,22 +75,22 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		return Health{}, err
 	}
 	v := s.Evaluate()
-	v.Reasons = append(v.Reasons, durabilityStalls(ctx, a, adm, s.Brokers)...)
+	v.Findings = append(v.Findings, durabilityStalls(ctx, a, adm, s.Brokers)...)
 	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillUnresponsive() {
-			v.Reasons = append(v.Reasons,
-				healthcheck.Reason{Severity: healthcheck.Problem, Text: "nothing answers at " + display.Clean(address) +
-					", although all brokers are up: its listener or its broker is gone, and clients that know only this " +
-					"address are cut off"})
+			v.Findings = append(v.Findings,
+				finding.BootstrapUnreachable.New("nothing answers at "+display.Clean(address)+
+					", although all brokers are up: its listener or its broker is gone, and clients that know only this "+
+					"address are cut off"))
 		}
 	}
 	ofLinks, linksMayPass := mirrorReasons(s.Mirrors(ctx, a))
 	linksMayPass = linksMayPass && v.IsHealthy() // Do not recheck if a broker is down, because it will not respond next time either.
 	ofArchive, archiveMayPass := backupReasons(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.IsHealthy()
-	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
+	v.Findings = slices.Concat(v.Findings, ofLinks, ofArchive)
 	if s.HasDropEvidence() {
-		v.Reasons = append(v.Reasons, producerWarnings(ops.ProducersWithTimeout(ctx, a, drop.Filter{}))...)
+		v.Findings = append(v.Findings, producerWarnings(ops.ProducersWithTimeout(ctx, a, drop.Filter{}))...)
 	}
 	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal
 	for _, t := range m.Topics {
@@ -94,15 +98,34 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 			internal++
 		}
 	}
-	return Health{Healthy: v.IsHealthy(), Reasons: v.Of(healthcheck.Problem, healthcheck.Unknown), Warnings: v.Of(healthcheck.Warning),
-		ScrubAgeSeconds: scrubAge(s.Brokers), Summary: v.Summary(), ByCause: v.ByCause(), WarningsByCause: v.WarningsByCause(),
-		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
+	h := Health{ScrubAgeSeconds: scrubAge(s.Brokers), Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
 		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p healthcheck.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
-	}, nil
+	}
+	h.SetFindings(v)
+	return h, nil
+}
+
+// SetFindings sets the verdict, and all fields that list the findings.
+func (h *Health) SetFindings(v healthcheck.Health) {
+	h.Healthy, h.Reasons, h.Warnings = v.IsHealthy(), v.Reasons(), v.Of(finding.Warning)
+	h.Summary, h.ByCause, h.WarningsByCause = v.Summary(), v.ByCause(), v.WarningsByCause()
+	h.Findings = []finding.Finding{}
+	for _, f := range v.Findings {
+		f.Fix = cmp.Or(f.Fix, f.Kind.PlainRemedy())
+		h.Findings = append(h.Findings, f)
+	}
+}
+
+// Warn adds warnings that only the command checks for to Warnings and Findings.
+func (h *Health) Warn(kind *finding.Kind, texts ...string) {
+	for _, text := range texts {
+		h.Warnings = append(h.Warnings, text)
+		h.Findings = append(h.Findings, kind.With(finding.Finding{Severity: finding.Warning, Text: text, Fix: kind.PlainRemedy()}))
+	}
 }
 
 // scrubAge returns the largest scrub age among the brokers, or nil unless all brokers report one.

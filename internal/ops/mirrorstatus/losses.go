@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
@@ -81,10 +81,10 @@ func isCompacted(t mirrorcall.Topic) bool {
 
 // lossFindings returns findings for the loss ranges that wait for an operator. Late writes at the source are
 // reported by promotedFindings instead.
-func lossFindings(s mirrorcall.Status) (found []finding) {
+func lossFindings(s mirrorcall.Status) (found []occurrence) {
 	for _, t := range s.Topics {
 		for _, x := range t.Losses {
-			f := finding{severity: trouble.Warning, topic: t.Name, resource: PartitionOf(x) + " offsets " + Offsets(x),
+			f := occurrence{kind: finding.MirrorMissedRecords, topic: t.Name, resource: PartitionOf(x) + " offsets " + Offsets(x),
 				predicate: Meaning(x.Cause)}
 			switch {
 			case !x.IsOpen():
@@ -92,13 +92,13 @@ func lossFindings(s mirrorcall.Status) (found []finding) {
 			case x.Cause == mirrorcall.Skipped, x.Cause == mirrorcall.Deleted:
 				f.cause = SkippedRecords
 			case x.Cause == mirrorcall.Uncertain:
-				f.cause = Uncompared
+				f.kind, f.cause = finding.MirrorMayDiffer, Uncompared
 				f.predicate, f.fix = uncertainAdvice(t)
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
 			// A promotion without force compares all keys, so missed tombstones no longer matter after it.
 			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"):
-				f.cause = Tombstones
+				f.kind, f.cause = finding.MirrorMissedTombstones, Tombstones
 			default:
 				continue
 			}
@@ -125,7 +125,7 @@ func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 
 // tombstoneFindings warns about a standby's compacted topics whose replication lag has exceeded
 // delete.retention.ms, so that the source may remove a tombstone that was never copied.
-func tombstoneFindings(s mirrorcall.Status) (found []finding) {
+func tombstoneFindings(s mirrorcall.Status) (found []occurrence) {
 	window := s.Exposure()
 	if s.Controller != nil {
 		window = max(window, s.Controller.Widest)
@@ -133,7 +133,7 @@ func tombstoneFindings(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		kept, compacts := mirrorcall.TombstonesKept(t.Settings)
 		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {
-			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, resource: t.Name,
+			found = append(found, occurrence{kind: finding.MirrorMissedTombstones, cause: Tombstones, topic: t.Name, resource: t.Name,
 				predicate: "deleted keys may still be here",
 				detail: fmt.Sprintf("the replication lag (RPO) has reached %s, and delete.retention.ms is "+
 					"less or unknown", units.Duration(window))})
@@ -142,12 +142,12 @@ func tombstoneFindings(s mirrorcall.Status) (found []finding) {
 	return found
 }
 
-func promotedFindings(s mirrorcall.Status) (found []finding) {
+func promotedFindings(s mirrorcall.Status) (found []occurrence) {
 	compacted := map[string]bool{}
 	for _, t := range s.Topics {
 		if compacted[t.Name] = isCompacted(t); s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
-			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, resource: t.Name,
+			found = append(found, occurrence{kind: finding.HeldRetention, cause: Held, topic: t.Name, resource: t.Name,
 				predicate: "retention waits after the forced promotion, and a disk has little room",
 				detail: "its free space is down to what retention.groups.disk.max.percent leaves, by default 10% of its size; " +
 					"retention goes on at " + until})
@@ -163,21 +163,21 @@ func promotedFindings(s mirrorcall.Status) (found []finding) {
 		}
 	}
 	for _, x := range s.Controller.Late {
-		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, fix: advice,
+		found = append(found, occurrence{kind: finding.LateWrites, cause: LateWrites, topic: x.Topic, fix: advice,
 			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Controller.LateOffsets)})
 	}
 	return append(found, uncomparedFindings(s.Controller)...)
 }
 
-func uncomparedFindings(w *mirrorcall.ControllerStatus) []finding {
+func uncomparedFindings(w *mirrorcall.ControllerStatus) []occurrence {
 	if w.Uncompared == 0 {
 		return nil
 	}
-	f := finding{severity: trouble.Passing, cause: Uncompared,
+	f := occurrence{kind: finding.PromotionUncompared, cause: Uncompared,
 		predicate: fmt.Sprintf("it is not known yet whether the source has other records in %d promoted partition(s)", w.Uncompared)}
 	if w.UncomparedFor != nil {
-		f.severity, f.detail = trouble.Warning, w.UncomparedFor.Text
+		f.severity, f.detail = finding.Warning, w.UncomparedFor.Text
 	}
-	return []finding{f}
+	return []occurrence{f}
 }

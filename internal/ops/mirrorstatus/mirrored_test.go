@@ -120,7 +120,7 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		var got []string
 		for _, x := range Summarize(s).Problems {
 			got = append(got, fmt.Sprint(x.Severity, " ", x.Cause))
-			if x.Text == "" || fixes[x.Cause] == "" || strings.Contains(x.Fix, "LINK") {
+			if x.Text == "" || fixes[mirrorsource.Cause(x.Cause)] == "" || strings.Contains(x.Fix, "LINK") {
 				t.Errorf("case %d: no text or no cure: %+v", i, x)
 			}
 		}
@@ -149,7 +149,7 @@ func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 		s := statusOf()
 		s.Topics, s.Controller.Problem = []mirrorcall.Topic{{Name: "t0", Phase: phase}},
 			mirrorsource.Errorf(mirrorsource.Unreachable, "nobody answers")
-		if troubles := Summarize(s).Problems; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
+		if troubles := Summarize(s).Problems; len(troubles) != 1 || !strings.Contains(troubles[0].TextAndFix(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}
 	}

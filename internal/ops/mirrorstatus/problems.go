@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 )
 
@@ -28,13 +28,11 @@ const (
 	Held            mirrorsource.Cause = "held"
 )
 
-// Problem describes everything that is wrong with a link for one cause. Its text does not include the link's name.
-type Problem = trouble.Issue[mirrorsource.Cause]
-
-// finding is a problem with one topic, partition or group. Findings with the same severity, cause, predicate and
-// command are merged into one Problem, which uses the detail of the first.
-type finding struct {
-	severity  trouble.Severity
+// occurrence is a finding in one topic, partition or group. Occurrences with the same severity, cause, predicate and
+// command are merged into one finding, which uses the detail of the first.
+type occurrence struct {
+	kind      *finding.Kind
+	severity  finding.Severity // zero to use the severity of the kind
 	cause     mirrorsource.Cause
 	predicate string
 	topic     string
@@ -44,40 +42,42 @@ type finding struct {
 	command   string // replaces COMMAND in the advice
 }
 
-func problemsOf(s mirrorcall.Status) []Problem {
+func problemsOf(s mirrorcall.Status) []finding.Finding {
 	found := slices.Concat(lagFindings(s), partitionFindings(s), tombstoneFindings(s), lossFindings(s), promotedFindings(s),
 		failbackFindings(s), schemaFindings(s), untieredFindings(s), evictionFindings(s))
 	return gather(s.Name, append(found, controllerFindings(s, found)...))
 }
 
-func gather(name string, found []finding) []Problem {
-	kindOf := func(f finding) finding {
-		return finding{severity: f.severity, cause: f.cause, predicate: f.predicate, command: f.command}
+func gather(name string, found []occurrence) []finding.Finding {
+	keyOf := func(f occurrence) occurrence {
+		return occurrence{kind: f.kind, severity: cmp.Or(f.severity, f.kind.Severity), cause: f.cause, predicate: f.predicate,
+			command: f.command}
 	}
-	var firsts []finding
-	places, topics := map[finding][]string{}, map[finding][]string{}
+	var firsts []occurrence
+	places, topics := map[occurrence][]string{}, map[occurrence][]string{}
 	for _, f := range found {
-		kind := kindOf(f)
-		if places[kind] == nil {
+		key := keyOf(f)
+		if places[key] == nil {
 			firsts = append(firsts, f)
 		}
-		places[kind] = append(places[kind], f.resource)
+		places[key] = append(places[key], f.resource)
 		if f.topic != "" {
-			topics[kind] = append(topics[kind], f.topic)
+			topics[key] = append(topics[key], f.topic)
 		}
 	}
-	problems := []Problem{}
+	problems := []finding.Finding{}
 	for _, f := range firsts {
-		parts := slices.DeleteFunc([]string{joinFirst(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
+		parts := slices.DeleteFunc([]string{joinFirst(places[keyOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		fix := cmp.Or(withLinkName(f.fix, name), Fix(name, f.cause))
 		if f.command != "" {
 			fix = strings.Replace(fix, "COMMAND", f.command, 1)
 		}
-		problems = append(problems, Problem{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
-			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
-			Fix:    fix})
+		problems = append(problems,
+			f.kind.With(finding.Finding{Severity: f.severity, Cause: string(f.cause), Text: strings.Join(parts, ": "),
+				Topics: slices.Compact(slices.Sorted(slices.Values(topics[keyOf(f)]))),
+				Fix:    fix}))
 	}
-	trouble.Sort(problems)
+	finding.Sort(problems)
 	return problems
 }
 
@@ -92,9 +92,11 @@ func joinFirst(places []string) string {
 
 func resourceOf(n mirrorcall.Note) string { return n.Resource() }
 
-func severityAfter(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.GracePeriod) }
+func severityAfter(d time.Duration) finding.Severity {
+	return finding.WarningAfter(d, mirrorcall.GracePeriod)
+}
 
-func partitionFindings(s mirrorcall.Status) (found []finding) {
+func partitionFindings(s mirrorcall.Status) (found []occurrence) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
 			if f := partitionFinding(p); f.cause != "" {
@@ -106,70 +108,75 @@ func partitionFindings(s mirrorcall.Status) (found []finding) {
 	return found
 }
 
-func partitionFinding(p mirrorcall.Progress) finding {
+func partitionFinding(p mirrorcall.Progress) occurrence {
 	why := cmp.Or(p.Problem, &mirrorsource.Error{Cause: mirrorsource.Failed})
 	switch state := stateOf(p); {
 	case state == Diverged:
-		return finding{severity: trouble.Problem, cause: mirrorsource.Diverged, predicate: "diverged from the source", detail: why.Text}
+		return occurrence{kind: finding.MirrorDiverged, cause: mirrorsource.Diverged, predicate: "diverged from the source",
+			detail: why.Text}
 	// This counts as severe, because the leader that did not reply may have detected anything, even a divergence.
 	case state == Unknown:
-		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
+		return occurrence{kind: finding.MirrorUnanswered, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
 	case p.Withheld >= mirrorcall.GracePeriod:
-		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
-			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", units.Duration(p.Withheld), p.SourceEnd, p.End)}
+		return occurrence{kind: finding.SourceWithholds, cause: Withheld,
+			predicate: "the source sends no records, although it has more offsets",
+			detail:    fmt.Sprintf("for %s; it ends at %d, and the copy at %d", units.Duration(p.Withheld), p.SourceEnd, p.End)}
 	case state == Checking && p.Problem == nil:
-		return finding{severity: severityAfter(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
-			detail: fmt.Sprintf("nothing was copied for %s", units.Duration(p.Stopped.Round(time.Second)))}
+		return occurrence{kind: finding.MirrorChecking, severity: severityAfter(p.Stopped), cause: Unchecked,
+			predicate: "waiting for the check against the source",
+			detail:    fmt.Sprintf("nothing was copied for %s", units.Duration(p.Stopped.Round(time.Second)))}
 	case state == Paused, state == Checking:
-		return finding{severity: severityAfter(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
-			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, units.Duration(p.Stopped.Round(time.Second)))}
+		return occurrence{kind: finding.MirrorPaused, severity: severityAfter(p.Stopped), cause: why.Cause,
+			predicate: fmt.Sprintf("paused (%s)", why.Cause),
+			detail:    fmt.Sprintf("%s; nothing was copied for %s", why.Text, units.Duration(p.Stopped.Round(time.Second)))}
 	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
-		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
+		return occurrence{kind: finding.SourceTransactionOpen, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, units.Duration(p.Blocked))}
 	}
-	return finding{}
+	return occurrence{}
 }
 
 // controllerFindings returns the problems that the controller reports, except for those that the findings in
 // `known` already cover.
-func controllerFindings(s mirrorcall.Status, known []finding) (found []finding) {
+func controllerFindings(s mirrorcall.Status, known []occurrence) (found []occurrence) {
 	w := s.Controller
 	if w == nil {
-		return []finding{{severity: trouble.Problem, cause: Unanswered,
+		return []occurrence{{kind: finding.MirrorUnanswered, cause: Unanswered,
 			predicate: "the controller has not said what it sees at the source"}}
 	}
-	said := map[finding]bool{}
+	said := map[occurrence]bool{}
 	for _, f := range known {
-		if f.severity != trouble.Passing {
-			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
+		if cmp.Or(f.severity, f.kind.Severity) != finding.Passing {
+			said[occurrence{cause: f.cause}], said[occurrence{cause: f.cause, topic: f.topic}] = true, true
 		}
 	}
-	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Problem.Cause}] {
-		f := finding{severity: severityAfter(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
+	if w.Problem != nil && w.Problem.Cause != mirrorcall.SchemasUnread && !said[occurrence{cause: w.Problem.Cause}] {
+		f := occurrence{kind: finding.MirrorPaused, severity: severityAfter(w.PollAge), cause: w.Problem.Cause, detail: w.Problem.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Problem.Cause)}
 		if w.PollAge == mirrorcall.Never {
-			f.severity = trouble.Warning
+			f.severity = finding.Warning
 		}
 		if f.cause == mirrorsource.Unreachable && hasFailedOver(s) {
+			f.kind = finding.SourceDown
 			f.predicate, f.fix = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
 		}
 		found = append(found, f)
 	}
 	notes := leftOut(s)
 	for _, n := range notes {
-		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, resource: resourceOf(n), detail: n.Text,
+		f := occurrence{kind: finding.MirrorLeftOut, cause: n.Cause, topic: n.Topic, resource: resourceOf(n), detail: n.Text,
 			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
 		if n.Cause == mirrorsource.NameTaken {
-			f.severity = trouble.Problem
+			f.kind = finding.MirrorNameTaken
 		}
-		if n.Topic == "" || !said[finding{cause: n.Cause, topic: n.Topic}] {
+		if n.Topic == "" || !said[occurrence{cause: n.Cause, topic: n.Topic}] {
 			found = append(found, f)
 		}
 	}
 	// Not all omissions are stored in the metadata, and the controller's own list is truncated or was lost when the
 	// controller changed.
 	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) {
-		found = append(found, finding{severity: trouble.Warning, cause: LeftOut,
+		found = append(found, occurrence{kind: finding.MirrorLeftOut, cause: LeftOut,
 			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
 	}
 	return found

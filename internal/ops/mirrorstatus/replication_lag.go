@@ -5,38 +5,39 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/units"
 )
 
 // lagFindings reports a standby whose replication lag (RPO) is unknown or too large. The finding is severe if any
 // topic or group has had no complete copy for longer than mirror.window.max.ms.
-func lagFindings(s mirrorcall.Status) []finding {
-	var f finding
+func lagFindings(s mirrorcall.Status) []occurrence {
+	var f occurrence
 	isWide := s.Exposure() > s.WindowMax
 	switch {
 	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
 		return nil
 	case s.Stale:
-		return []finding{{severity: trouble.Problem, cause: Unanswered,
+		return []occurrence{{kind: finding.MirrorUnanswered, cause: Unanswered,
 			predicate: "the replication lag (RPO) is not known: the controller has not said whether this broker's metadata is current"}}
 	case s.Window != mirrorcall.Never:
-		f = finding{cause: WideWindow,
+		f = occurrence{kind: finding.StandbyBehind, cause: WideWindow,
 			predicate: fmt.Sprintf("the replication lag (RPO) is %s, and mirror.window.max.ms allows %s", units.DurationRoundedUp(s.Window),
 				units.Duration(s.WindowMax))}
 	case s.PartialWindow > 0:
-		f = finding{severity: severityAfter(s.Exposure()), cause: UnknownWindow, predicate: "the replication lag (RPO) is not known: " +
-			describeOmitted(s)}
+		f = occurrence{kind: finding.StandbyLagUnknown, severity: severityAfter(s.Exposure()), cause: UnknownWindow,
+			predicate: "the replication lag (RPO) is not known: " +
+				describeOmitted(s)}
 	default:
-		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
+		f = occurrence{kind: finding.StandbyIncomplete, cause: NoRound, predicate: "the standby has no complete copy yet"}
 		if s.Exposure() >= mirrorcall.GracePeriod {
 			f.predicate += fmt.Sprintf(", after %s", units.Duration(s.Exposure()))
 		}
 	}
 	if isWide {
-		f.severity = trouble.Problem
+		f.severity = finding.Problem
 	}
 	if s.Controller != nil && len(s.Controller.WaitsFor) > 0 {
 		var places []string
@@ -45,7 +46,7 @@ func lagFindings(s mirrorcall.Status) []finding {
 		}
 		f.detail = fmt.Sprintf("the round waits for %s (%s)", joinFirst(places), s.Controller.WaitsFor[0].Text)
 	}
-	return []finding{f}
+	return []occurrence{f}
 }
 
 // describeOmitted returns a sentence that names the topics and groups that the standby has not copied completely,

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -18,14 +18,14 @@ func SchemasOf(s mirrorcall.Status) *mirrorcall.Schemas {
 	return s.Controller.Schemas
 }
 
-func schemaFindings(s mirrorcall.Status) (found []finding) {
+func schemaFindings(s mirrorcall.Status) (found []occurrence) {
 	x := SchemasOf(s)
 	if x == nil {
 		return nil
 	}
 	isSourceSilent := s.Controller.Problem != nil && s.Controller.Problem.Cause != mirrorcall.SchemasUnread
 	for i, t := range x.Problems {
-		f := finding{severity: trouble.Warning, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
+		f := occurrence{kind: finding.MirrorLacksSchemas, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
 			predicate: fmt.Sprintf("not all schemas are copied (%s)", t.Cause)}
 		switch {
 		// another finding already reports this

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
@@ -90,7 +91,7 @@ type Link struct {
 	Topics        []Topic                `json:"topics"`
 	Late          []mirrorcall.LateRange `json:"late,omitzero"`
 	Schemas       *mirrorcall.Schemas    `json:"schemas,omitzero"`
-	Problems      []Problem              `json:"troubles"` // the link's problems, most severe first
+	Problems      []finding.Finding      `json:"troubles"` // the link's problems, most severe first
 }
 
 // All returns the summary of each link.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/trouble"
 )
 
 // These causes concern the mirrors of tiered topics.
@@ -17,7 +17,7 @@ const (
 
 // untieredFindings reports the mirrors that lack the tiering of their source topics. Topics that need the same settings
 // share one command.
-func untieredFindings(s mirrorcall.Status) (found []finding) {
+func untieredFindings(s mirrorcall.Status) (found []occurrence) {
 	if s.Controller == nil {
 		return nil
 	}
@@ -28,18 +28,18 @@ func untieredFindings(s mirrorcall.Status) (found []finding) {
 	}
 	for _, t := range s.Controller.Untiered {
 		flags := strings.Join(t.Settings, " --set ")
-		found = append(found, finding{severity: trouble.Warning, cause: NotTiered, topic: t.Topic, resource: t.Topic,
+		found = append(found, occurrence{kind: finding.MirrorNotTiered, cause: NotTiered, topic: t.Topic, resource: t.Topic,
 			predicate: "tiered at the source but not here, so the whole history stays on the disks",
 			command:   fmt.Sprintf("holdfast topic alter %s --set %s", strings.Join(names[flags], " "), flags)})
 	}
 	return found
 }
 
-func evictionFindings(s mirrorcall.Status) (found []finding) {
+func evictionFindings(s mirrorcall.Status) (found []occurrence) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
 			if p.EvictionBlocker != "" {
-				found = append(found, finding{severity: trouble.Warning, cause: EvictionBlocked, topic: t.Name,
+				found = append(found, occurrence{kind: finding.MirrorEvictionBlocked, cause: EvictionBlocked, topic: t.Name,
 					resource:  resourceOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition}),
 					predicate: "copied without eviction, which can fill the disks", detail: p.EvictionBlocker})
 			}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/report"
 )
@@ -135,12 +136,12 @@ func ready(w http.ResponseWriter, v View, verbose bool) {
 	}
 	for _, c := range v.Checks {
 		switch {
-		case !c.OK:
-			fmt.Fprintf(w, "[-] %s: %s\n", c.Name, c.Reason)
-		case c.Reason != "":
-			fmt.Fprintf(w, "[!] %s: %s\n", c.Name, c.Reason)
+		case c.Severity == finding.NotReady:
+			fmt.Fprintf(w, "[-] %s: %s\n", c.Kind.Check, c.Text)
+		case c.Severity != finding.Safe:
+			fmt.Fprintf(w, "[!] %s: %s\n", c.Kind.Check, c.Text)
 		case verbose:
-			fmt.Fprintf(w, "[+] %s\n", c.Name)
+			fmt.Fprintf(w, "[+] %s\n", c.Kind.Check)
 		}
 	}
 	if v.Ready() {

@@ -42,6 +42,7 @@
 //	sampling.go the profiles of locks and waits
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON
+//	metrics_findings.go  the metric of findings
 //	selection.go reports on some topics, or some partitions of one
 //	unsettled.go reports for the health of a large cluster
 //	access.go   what access rules would refuse

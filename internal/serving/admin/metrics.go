@@ -91,6 +91,7 @@ func (e emitter) broker(v *View) {
 		"version", v.Version, "cluster_id", v.ClusterID, "broker", strconv.Itoa(int(v.Broker)))
 	e.gauge("holdfast_start_time_seconds", "When this broker started, in seconds since 1970.", float64(v.Started.Unix()))
 	e.gauge("holdfast_ready", "1 if every readiness check passes.", number(v.Ready()))
+	e.findings(v)
 	for _, r := range v.Requests {
 		e.counter("holdfast_requests_total", "Requests by API.", float64(r.Total), "api", r.API)
 		e.counter("holdfast_request_failures_total", "Requests that were malformed, of an unsupported version, or refused as a whole, by API. Errors inside a reply are not counted.", float64(r.Failed), "api", r.API)

@@ -4,10 +4,12 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -77,5 +79,25 @@ func TestMetrics_WhatIsNotKnownOfQueuesIsLeftOut(t *testing.T) {
 		if w.Code != http.StatusOK || strings.Contains(w.Body.String(), name) {
 			t.Errorf("status %d, with %s", w.Code, name)
 		}
+	}
+}
+
+func TestMetrics_CountFindingsAndNameTheirAlert(t *testing.T) {
+	look := func() View {
+		return View{Checks: []finding.Finding{finding.InvalidSetting.New("a"), finding.InvalidSetting.New("b"),
+			finding.DiskFull.New("c"), finding.NotAdmitted.New("d"), finding.NotServing.If(false, "e")}}
+	}
+	w := httptest.NewRecorder()
+	New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.
+		ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	lines := strings.Split(w.Body.String(), "\n")
+	got := slices.DeleteFunc(lines, func(l string) bool { return !strings.HasPrefix(l, "holdfast_findings") })
+	want := []string{
+		`holdfast_findings{alert="HoldfastBrokerNotReady",code="not-admitted",severity="not ready"} 1`,
+		`holdfast_findings{alert="HoldfastDiskFull",code="disk-full",severity="not ready"} 1`,
+		`holdfast_findings{alert="HoldfastFinding",code="invalid-setting",severity="problem"} 2`,
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
 	}
 }

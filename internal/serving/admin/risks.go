@@ -1,6 +1,9 @@
 package admin
 
-import "holdfast/internal/cluster/risk"
+import (
+	"holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/risk"
+)
 
 // risks emits the fault tolerance findings of `holdfast doctor` as metrics, as far as they follow from this
 // broker's metadata.
@@ -15,7 +18,7 @@ func (e emitter) risks(v *View) {
 	e.gauge("holdfast_failures_to_stop",
 		"The fewest brokers whose failure stops writes; 0: some are stopped now; -1: not known.", float64(r.ToStop))
 	for _, level := range risk.Levels() {
-		if level != risk.Warning { // Skip warnings, because computing them needs the client data of all brokers.
+		if level != finding.Warning { // Skip warnings, because computing them needs the client data of all brokers.
 			e.gauge("holdfast_topics_by_risk",
 				"Topics of the cluster by the verdict of holdfast doctor, apart from its warnings about clients.",
 				float64(r.Topics[level]), "level", level.String())

@@ -39,8 +39,7 @@ func status(look func() View) http.HandlerFunc {
 		s := report.BrokerStatus{Broker: v.Broker, ClusterID: v.ClusterID, Version: v.Version, Ready: v.Ready(), Fenced: v.Fenced,
 			Checks: []report.CheckStatus{}}
 		for _, c := range v.Checks {
-			c.Cause = c.EffectiveCause()
-			s.Checks = append(s.Checks, report.CheckStatus(c))
+			s.Checks = append(s.Checks, report.CheckStatusOf(c))
 		}
 		s.Facts, s.Topics, s.Members = v.Facts, v.Topics, v.Members
 		s.Links, s.Archive = v.LinkCount, v.Archive != nil

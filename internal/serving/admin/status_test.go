@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestStatus_JSON(t *testing.T) {
 	look := func() View {
 		return View{
-			Broker: 2, ClusterID: "c", Version: "v", Fenced: true, Checks: []Check{{Name: "quorum", Reason: "no leader"}},
+			Broker: 2, ClusterID: "c", Version: "v", Fenced: true, Checks: []finding.Finding{finding.NotAdmitted.New("no leader")},
 			Quorum: Quorum{Leader: kafka.NoBroker, Term: 3, HighWatermark: 7, LogEnd: 9, Voters: []kafka.BrokerID{1, 2}},
 			Partitions: []Partition{
 				{Topic: "other", Leader: 1},
@@ -35,7 +36,8 @@ func TestStatus_JSON(t *testing.T) {
 	}
 	s := New(Options{Look: look, Select: selectAmong(look), Summary: look, Profiles: ProfilesLoopback, Log: slog.New(slog.DiscardHandler)})
 	want := map[string]string{
-		"/v1/status": `{"broker":2,"cluster_id":"c","version":"v","ready":false,"fenced":true,"checks":[{"name":"quorum","ok":false,"reason":"no leader"}],
+		"/v1/status": `{"broker":2,"cluster_id":"c","version":"v","ready":false,"fenced":true,
+			"checks":[{"name":"admitted","ok":false,"reason":"no leader","cause":"not-admitted","code":"not-admitted"}],
 			"quorum":{"leader":-1,"term":3,"committed_end":7,"end":9,"voters":[1,2]}}`,
 		"/v1/partitions?topic=t": `{"broker":2,"partitions":[{"topic":"t","partition":4,"leader":2,"leader_epoch":5,"leading":true,"replicas":[2,1],"isr":[2],"min_insync_replicas":2,
 			"last_stable_offset":1,

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/archivecall"
@@ -18,7 +19,7 @@ type View struct {
 	Version    string
 	Facts      brokerfacts.Facts // The status report adds Disk, from Storage.
 	Started    time.Time
-	Checks     []Check
+	Checks     []finding.Finding
 	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
 	Topics     int
 	Brokers    int
@@ -108,13 +109,10 @@ type Position struct {
 	HighWatermark kafka.Offset // NoOffset: not hosted here
 }
 
-// Check is one condition of readiness.
-type Check = healthcheck.Check
-
 // Ready reports whether every check holds.
 func (v *View) Ready() bool {
 	for _, c := range v.Checks {
-		if !c.OK {
+		if c.Severity == finding.NotReady {
 			return false
 		}
 	}

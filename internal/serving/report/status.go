@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/brokerfacts"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
@@ -60,24 +61,19 @@ type NetworkStatus struct {
 	RoundTripSeconds float64 `json:"round_trip_seconds"`
 }
 
-// CheckStatus is one condition of readiness.
-type CheckStatus struct {
-	Name   string `json:"name"`
-	OK     bool   `json:"ok"`
-	Reason string `json:"reason,omitempty"` // why not; with ok, a warning
-	Damage bool   `json:"damage,omitempty"` // with ok: it serves, and the cluster is not healthy
-	// Cause and Subject are for programs. Older brokers send neither.
-	Cause   healthcheck.Cause `json:"cause,omitempty"`
-	Subject string            `json:"subject,omitempty"`
+// Findings returns what the broker's checks have found.
+func (s *BrokerStatus) Findings() (list []finding.Finding) {
+	for _, c := range s.Checks {
+		if f := c.Finding(); f.Severity != finding.Safe {
+			list = append(list, f)
+		}
+	}
+	return list
 }
 
 // Fitness is how far the cluster can count on the broker.
 func (s *BrokerStatus) Fitness() healthcheck.Availability {
-	checks := make([]healthcheck.Check, len(s.Checks))
-	for i, c := range s.Checks {
-		checks[i] = healthcheck.Check(c)
-	}
-	return healthcheck.AvailabilityOf(checks)
+	return healthcheck.AvailabilityOf(s.Findings())
 }
 
 // QuorumStatus is the metadata quorum as this broker sees it.

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -69,7 +69,7 @@ func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 		if s := v.State(); s.Age > 10*time.Second || s.Points > 4 || len(storedIn(v, dir)) == 0 {
 			t.Fatalf("with %d objects left, the newest of %d points began %v ago", len(storedIn(v, dir)), s.Points, s.Age)
 		}
-		awaitTrouble(v, archivestatus.Deleting, trouble.Passing)
+		awaitTrouble(v, finding.BackupDeletionSlow.Cause, finding.Passing)
 		left := deletion(v, archivecall.PurgedTopics).Left
 		v.Brokers[0].Kill(1)
 		v.StartAll()
@@ -102,7 +102,7 @@ func TestArchive_AnObjectThatCannotBeDeletedStopsNoOther(t *testing.T) {
 		}
 		setForAll(v, config.ArchiveHistoryKey, "0")
 		v.Await("all others go", func() bool { return len(v.Stored(".chunk"))+len(v.Stored(".manifest")) == len(locked)-1 })
-		awaitTrouble(v, archivestatus.Undeleted, trouble.Warning)
+		awaitTrouble(v, finding.BackupDeletionFails.Cause, finding.Warning)
 		for _, of := range []archivecall.DeletionKind{archivecall.ExpiredPoints, archivecall.PurgedTopics, archivecall.OldObjects} {
 			if d := deletion(v, of); d.Error == nil || d.Left == 0 {
 				t.Errorf("the status says of %s: %+v", of, d)
@@ -144,7 +144,7 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 		v.Store.Inject(vfs.Fault{Op: vfs.OpRemove})
 		setForAll(v, config.ArchiveHistoryKey, "120000")
 		<-time.After(5 * time.Minute)
-		awaitTrouble(v, archivestatus.Undeleted, trouble.Warning)
+		awaitTrouble(v, finding.BackupDeletionFails.Cause, finding.Warning)
 		var listings atomic.Int64
 		v.Store.SetLatency(v.World.Clock, func(op vfs.Op, name string, _ int) time.Duration {
 			if op == vfs.OpList && strings.HasSuffix(name, "/points") {
@@ -154,7 +154,7 @@ func TestArchive_AStoreThatDeletesNothingGetsPoints(t *testing.T) {
 		})
 		<-time.After(5 * time.Minute)
 		s, listed := v.State(), len(v.Stored(".point"))
-		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || trouble.HasProblem(archivestatus.Findings(s)) {
+		if s.Age > 10*time.Second || s.Points > 30 || listed < 100 || finding.AnyUnhealthy(archivestatus.Findings(s)) {
 			t.Errorf("the metadata has %d of %d points, the newest began %v ago: %v", s.Points, listed, s.Age, archivestatus.Findings(s))
 		}
 		if perPoint := listings.Load() / 60; perPoint > 4 {
@@ -183,8 +183,8 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 					heal := spoil(v, names[len(names)-1])
 					setForAll(v, config.ArchiveHistoryKey, "0")
 					<-time.After(12 * time.Minute)
-					if !slices.ContainsFunc(archivestatus.Findings(v.State()), func(t archivestatus.Finding) bool {
-						return t.Cause == archivestatus.Undeleted || t.Cause == archivestatus.ExpiryBlocked
+					if !slices.ContainsFunc(archivestatus.Findings(v.State()), func(t finding.Finding) bool {
+						return t.Kind == finding.BackupDeletionFails || t.Kind == finding.BackupExpiryBlocked
 					}) {
 						t.Errorf("health does not say that nothing is deleted: %v", archivestatus.Findings(v.State()))
 					}
@@ -206,7 +206,7 @@ func TestArchive_InitReplacesAClaimThatCannotBeRead(t *testing.T) {
 		pointBeforeATrim(v)
 		v.Must(v.Store.Spoil(v.Stored(".claim")[0], 0))
 		setForAll(v, config.ArchiveHistoryKey, "0")
-		awaitTrouble(v, archivestatus.Undeleted, trouble.Warning)
+		awaitTrouble(v, finding.BackupDeletionFails.Cause, finding.Warning)
 		v.Call(archivecall.Call{Kind: archivecall.Init})
 		v.Await("the old chunk goes", func() bool { return len(v.Stored(".chunk")) == 1 })
 		awaitNoTrouble(v)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/fixture"
 )
@@ -21,11 +21,11 @@ func wantFailure(v fixture.ArchiveCluster, call archivecall.Call, cause objects.
 	}
 }
 
-func awaitTrouble(v fixture.ArchiveCluster, cause objects.Cause, severity trouble.Severity) {
+func awaitTrouble[C ~string](v fixture.ArchiveCluster, cause C, severity finding.Severity) {
 	v.T.Helper()
 	v.Await(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
-		return slices.ContainsFunc(archivestatus.Findings(v.State()), func(t archivestatus.Finding) bool {
-			return t.Cause == cause && t.Severity == severity
+		return slices.ContainsFunc(archivestatus.Findings(v.State()), func(t finding.Finding) bool {
+			return t.Cause == string(cause) && t.Severity == severity
 		})
 	})
 }

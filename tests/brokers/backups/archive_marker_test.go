@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -78,7 +78,7 @@ func TestArchive_InitPutsTheMarkerBackInDoubt(t *testing.T) {
 	withLostMarker(t, func(v fixture.ArchiveCluster, _ archive.Head, lose func()) {
 		removeAll(v, v.Point().Point+".point")
 		lose()
-		awaitTrouble(v, objects.NoMarker, trouble.Warning)
+		awaitTrouble(v, objects.NoMarker, finding.Warning)
 		wantRepaired(v, initCall, "marker")
 		wantBackupsToGoOn(v)
 	})

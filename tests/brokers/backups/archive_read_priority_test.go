@@ -6,10 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -41,7 +40,7 @@ func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
 			if <-time.After(time.Minute); v.ReadBack().Unread == 0 {
 				t.Fatal("a point is read back beside the restore")
 			}
-			awaitTrouble(v, archivestatus.Yielding, trouble.Passing)
+			awaitTrouble(v, finding.BackupScrubYields.Cause, finding.Passing)
 			v.Await("the point is read back", func() bool { return v.ReadBack().Unread == 0 })
 			<-time.After(time.Minute)
 		}

@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -69,7 +69,7 @@ func TestMend_AStoreThatLosesAllGetsFewCopies(t *testing.T) {
 		v.Store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.chunk"})
 		v.Produce(v.Admin, "orders", 0, 0, 3)
 		<-time.After(30 * time.Minute)
-		awaitTrouble(v, archivestatus.Stale, trouble.Problem)
+		awaitTrouble(v, finding.BackupStale.Cause, finding.Problem)
 		if n := len(v.Stored(".chunk")); n < 3 || n > 7 {
 			t.Errorf("the store has %d copies", n)
 		}

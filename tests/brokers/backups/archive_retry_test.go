@@ -12,10 +12,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -99,7 +99,7 @@ func TestArchive_ADamagedBatchIsUploadedUpToOnce(t *testing.T) {
 		corruptLog(v, 25_250_000)
 		puts := watchChunks(v)
 		v.Call(archivecall.Call{Kind: archivecall.Init})
-		awaitTrouble(v, archivecall.Unreadable, trouble.Warning)
+		awaitTrouble(v, archivecall.Unreadable, finding.Warning)
 		<-time.After(20 * time.Second)
 		if puts() != 2 {
 			t.Fatalf("%d chunks were put", puts())
@@ -117,7 +117,7 @@ func TestArchive_ADamagedCompactedLogIsUploadedOnce(t *testing.T) {
 		corruptLog(v, 25_250_000)
 		puts := watchChunks(v)
 		v.Call(archivecall.Call{Kind: archivecall.Init})
-		awaitTrouble(v, archivecall.Unreadable, trouble.Warning)
+		awaitTrouble(v, archivecall.Unreadable, finding.Warning)
 		<-time.After(20 * time.Second)
 		if puts() != 2 {
 			t.Fatalf("%d chunks were put", puts())
@@ -226,7 +226,7 @@ func TestArchive_LeftoversLeaveAFullStore(t *testing.T) {
 		v.Store.SetCapacity(2 << 20)
 		v.StartAll()
 		v.Produce(v.Admin, "orders", 0, 3, 6)
-		awaitTrouble(v, objects.Full, trouble.Passing)
+		awaitTrouble(v, objects.Full, finding.Passing)
 		awaitGone(v, leftover)
 		awaitNoTrouble(v)
 		v.WantRestored("orders", v.Point().Point, v.Records("orders"))
@@ -239,7 +239,7 @@ func TestArchive_ALogThatDoesNotFitLeavesItsRoomToOthers(t *testing.T) {
 		v.Store.SetCapacity(20 << 20)
 		puts := watchChunks(v)
 		v.Call(archivecall.Call{Kind: archivecall.Init})
-		awaitTrouble(v, objects.Full, trouble.Warning)
+		awaitTrouble(v, objects.Full, finding.Warning)
 		if puts() > 2*8 {
 			t.Fatalf("%d chunks were put in a minute", puts())
 		}

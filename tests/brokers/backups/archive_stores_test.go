@@ -12,12 +12,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -94,7 +94,7 @@ func TestArchive_AStoreThatDoesNotDeleteGetsBackups(t *testing.T) {
 		v.Topic("orders", 1)
 		heal := v.Store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
 		v.Produce(v.Admin, "orders", 0, 0, 3)
-		awaitTrouble(v, objects.Failed, trouble.Passing)
+		awaitTrouble(v, objects.Failed, finding.Passing)
 		heal()
 		awaitNoTrouble(v)
 		v.WantRestored("orders", v.Point().Point, v.Records("orders"))
@@ -138,7 +138,7 @@ func TestArchive_AFullStoreIsStillRead(t *testing.T) {
 		point, want := v.Point().Point, v.Records("orders")
 		v.Store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace})
 		v.Produce(v.Admin, "orders", 0, 3, 6)
-		awaitTrouble(v, objects.Full, trouble.Warning)
+		awaitTrouble(v, objects.Full, finding.Warning)
 		v.Must(verifyPoint(v, point))
 		v.WantRestored("orders", point, want)
 	})

@@ -14,10 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -154,8 +153,8 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 		if h.Incomplete != 1 {
 			t.Fatalf("%+v", h)
 		}
-		awaitTrouble(v, archivecall.Incomplete, trouble.Warning)
-		awaitTrouble(v, archivestatus.Stale, trouble.Problem)
+		awaitTrouble(v, archivecall.Incomplete, finding.Warning)
+		awaitTrouble(v, finding.BackupStale.Cause, finding.Problem)
 		call := fixture.RestoreAs("orders", "part", h.Point)
 		if plan := v.Call(call).Plan; len(plan.Obstacles) != 1 || len(plan.Topics[0].Incomplete) != 1 {
 			t.Fatalf("%+v", plan)
@@ -227,8 +226,8 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 				if slowest := v.Produce(v.Admin, "orders", 0, 3, 6); slowest > time.Second {
 					t.Errorf("a producer has waited %v", slowest)
 				}
-				awaitTrouble(v, cause, trouble.Warning)
-				awaitTrouble(v, archivestatus.Stale, trouble.Problem)
+				awaitTrouble(v, cause, finding.Warning)
+				awaitTrouble(v, finding.BackupStale.Cause, finding.Problem)
 				wantFailure(v, archivecall.Call{Kind: archivecall.Check}, cause, "broker 1")
 				v.StopAll()
 				v.StartAll()
@@ -250,7 +249,7 @@ func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 		v.Brokers[1].Settings = []config.Setting{brokertest.Setting("archive.url", "/own")}
 		v.Start()
 		wantFailure(v, archivecall.Call{Kind: archivecall.Init}, objects.NoStore, "cannot use the store")
-		awaitTrouble(v, archivestatus.NotBegun, trouble.Warning)
+		awaitTrouble(v, finding.BackupNotBegun.Cause, finding.Warning)
 		v.Must(v.Brokers[1].Stop())
 		v.Brokers[1].Settings = nil
 		v.StartAll()
@@ -279,7 +278,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 				v.Must(spoil(v.Store, v.Stored(".chunk")[1]))
 
 				number := v.BeginRestore(fixture.RestoreAs("orders", "copy", ""))
-				awaitTrouble(v, cause, trouble.Problem)
+				awaitTrouble(v, cause, finding.Problem)
 				if got := v.Verdicts(); !strings.HasSuffix(got, "d") {
 					t.Errorf("a restore has met damage, and the points are %s", got)
 				}
@@ -314,7 +313,7 @@ func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 		v.Produce(v.Admin, "orders", 0, 0, 3)
 		v.Point()
 		v.Must(v.Store.Remove(v.Stored(".chunk")[0]))
-		awaitTrouble(v, archivestatus.Damaged, trouble.Warning)
+		awaitTrouble(v, finding.BackupDamaged.Cause, finding.Warning)
 		v.WantRestored("orders", v.Point().Point, v.Records("orders"))
 	})
 }
@@ -420,14 +419,14 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				w.Start()
 				setForAll(w, config.DeletionPausedKey, "false")
 				setForAll(w, config.ArchiveHistoryKey, "0")
-				awaitTrouble(w, archivestatus.NotOwner, trouble.Problem)
+				awaitTrouble(w, finding.BackupNotOwner.Cause, finding.Problem)
 				<-time.After(time.Minute)
 				if got := w.State().Ownership; got != ownership {
 					t.Errorf("the copy is %s", got)
 				}
 				wantFailure(w, archivecall.Call{Kind: archivecall.Point}, archivecall.Refused, "archive claim")
 				if ownership == "conflict" {
-					awaitTrouble(v, archivestatus.NotOwner, trouble.Problem)
+					awaitTrouble(v, finding.BackupNotOwner.Cause, finding.Problem)
 					wantFailure(v, fixture.RestoreAs("orders", "copy", ""), archivecall.Refused, "--point")
 					v.Call(archivecall.Call{Kind: archivecall.Claim})
 				}
@@ -553,7 +552,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		p.Open("open", "orders")
 		setForAll(v, config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
-		awaitTrouble(v, archivestatus.ExpiryBlocked, trouble.Warning)
+		awaitTrouble(v, finding.BackupExpiryBlocked.Cause, finding.Warning)
 		points := v.Call(archivecall.Call{Kind: archivecall.List}).Points
 		if len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)
@@ -569,7 +568,7 @@ func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
 		v.Topic("orders", 1)
 		heal := v.Store.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*.chunk.tmp", Err: vfs.ErrNoSpace})
 		v.Produce(v.Admin, "orders", 0, 0, 3)
-		awaitTrouble(v, objects.Full, trouble.Warning)
+		awaitTrouble(v, objects.Full, finding.Warning)
 		_, err := kadm.NewClient(v.Admin).DeleteTopic(t.Context(), "orders")
 		v.Must(err)
 		heal()

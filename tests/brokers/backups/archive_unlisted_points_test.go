@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
@@ -48,7 +49,7 @@ func (h newOwner) expireAdopted() {
 func awaitSaid(v fixture.ArchiveCluster, texts ...string) {
 	v.T.Helper()
 	v.Await(fmt.Sprintf("health says %q", texts), func() bool {
-		return slices.ContainsFunc(archivestatus.Findings(v.State()), func(t archivestatus.Finding) bool {
+		return slices.ContainsFunc(archivestatus.Findings(v.State()), func(t finding.Finding) bool {
 			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Fix, text) })
 		})
 	})

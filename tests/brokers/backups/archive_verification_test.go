@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -63,7 +63,7 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 					v := fixture.StartArchiveCluster(t, 1, config.ArchiveScrubKey, "60000")
 					backUpThreeChunks(v)
 					spoil(v, v.Stored(c.kind)[c.which])
-					awaitTrouble(v, archivestatus.Damaged, trouble.Warning)
+					awaitTrouble(v, finding.BackupDamaged.Cause, finding.Warning)
 					v.WantRestored("orders", v.VerifiedPoint(), v.Records("orders"))
 					awaitVerdicts(v, c.want)
 				})
@@ -96,7 +96,7 @@ func TestSound_AListingComparesSizes(t *testing.T) {
 			name := v.Stored(kind)[1]
 			content, err := vfs.ReadFile(v.Store, name, 1<<20)
 			v.Must(errors.Join(err, vfs.WritePrivateFile(v.Store, name, content[:len(content)-1])))
-			awaitTrouble(v, archivestatus.Damaged, trouble.Warning)
+			awaitTrouble(v, finding.BackupDamaged.Cause, finding.Warning)
 		})
 	}
 }
@@ -270,7 +270,7 @@ func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 		setForAll(v, config.ArchiveIntervalKey, "5000")
 		setForAll(v, config.ArchiveHistoryKey, "1000")
 		<-time.After(2 * time.Minute)
-		awaitTrouble(v, archivestatus.ExpiryBlocked, trouble.Warning)
+		awaitTrouble(v, finding.BackupExpiryBlocked.Cause, finding.Warning)
 		if oldest := v.Points()[0]; v.ReadBack().Verified != oldest.Point || oldest.Health.Verdict != archivecall.VerdictVerified {
 			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
 		}

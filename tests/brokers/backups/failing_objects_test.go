@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
@@ -46,7 +46,7 @@ func TestFailing_RecoverKeepsADeniedChunk(t *testing.T) {
 		v, want := startWithEvictedChunks(t)
 		allow := denyReads(v, v.Stored(".chunk")[1])
 		readUntilLost(v)
-		awaitTrouble(v, archivestatus.EvictedLost, trouble.Problem)
+		awaitTrouble(v, finding.EvictedLost.Cause, finding.Problem)
 		if said := fmt.Sprint(archivestatus.Findings(v.State())); !strings.Contains(said, "may be intact") {
 			t.Errorf("health says %s", said)
 		}

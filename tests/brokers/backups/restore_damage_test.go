@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -30,7 +30,7 @@ func TestRestore_GoesOnAfterALostChunk(t *testing.T) {
 		w := successor(v, "")
 		w.Must(w.Store.Remove(w.Stored(".chunk")[1]))
 		number := restoreHalf(w, fixture.RestoreOrders)
-		awaitTrouble(w, objects.Missing, trouble.Problem)
+		awaitTrouble(w, objects.Missing, finding.Problem)
 		if a := w.Call(archivecall.Call{Kind: archivecall.Finish, Number: number, SkipDamage: true}); !a.Shortfall.GoesOn {
 			t.Fatalf("the restore ends at once: %+v", a)
 		}

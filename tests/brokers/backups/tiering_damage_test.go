@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -56,7 +56,7 @@ func loseSecondChunk(v fixture.ArchiveCluster, all []string) (putBack func()) {
 	if got := v.Records("orders"); !slices.Equal(got, all[:3]) {
 		v.T.Fatalf("a consumer gets %q", got)
 	}
-	awaitTrouble(v, archivestatus.EvictedLost, trouble.Problem)
+	awaitTrouble(v, finding.EvictedLost.Cause, finding.Problem)
 	if said := fmt.Sprint(archivestatus.Findings(v.State())); !strings.Contains(said, "in orders-0, evicted offsets 3 to 5") ||
 		v.Metadata().OpenLosses() != 1 {
 		v.T.Fatalf("health says %s, and the ledger has %s", said, ledger(v))
@@ -119,7 +119,7 @@ func TestTiering_HealthSaysWhyRetentionWaits(t *testing.T) {
 		evictAll(v, "orders")
 		heal := v.Store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.manifest", Err: fs.ErrPermission})
 		v.SetTopic("orders", "retention.ms", "1000")
-		awaitTrouble(v, archivestatus.RetentionStuck, trouble.Warning)
+		awaitTrouble(v, finding.TierRetentionStuck.Cause, finding.Warning)
 		if said := fmt.Sprint(archivestatus.Findings(v.State())); !strings.Contains(said, "is stuck in orders-0: ") ||
 			!strings.Contains(said, ".manifest") || startOf(v, "orders") != 0 {
 			t.Errorf("health says %s", said)

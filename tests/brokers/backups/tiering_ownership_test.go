@@ -10,10 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -91,7 +90,7 @@ func TestTiering_ANewClusterAttachesClaimsAndEvictsAgain(t *testing.T) {
 		}
 		awaitLocalStart(w, "orders", 6)
 		w.Produce(w.Admin, "orders", 0, 6, 8)
-		awaitTrouble(w, archivestatus.Attached, trouble.Warning)
+		awaitTrouble(w, finding.TierAttached.Cause, finding.Warning)
 		wantFailure(w, archivecall.Call{Kind: archivecall.Init, Beside: true}, archivecall.Refused, "another archive would lack them")
 
 		if carried := w.Call(claimCall).Carried; carried != 1 {
@@ -181,7 +180,7 @@ func TestTiering_AnExpiredAttachmentFailsItsReaders(t *testing.T) {
 		drill.AwaitRestore(drill.BeginRestore(restoreEverything))
 		drill.Produce(drill.Admin, "orders", 0, 6, 7)
 		expireOrders(v)
-		awaitTrouble(drill, archivecall.Expired, trouble.Problem)
+		awaitTrouble(drill, archivecall.Expired, finding.Problem)
 		c := drill.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().AtStart()}}))
 		defer c.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -223,7 +222,7 @@ func TestTiering_ARecoveredClusterWaitsForTheNewestPoint(t *testing.T) {
 				v.Must(err)
 				v.Must(v.Store.Rename(fixture.StoreDir, "/elsewhere"))
 				v.StartAll()
-				awaitTrouble(v, archivestatus.AwaitsPoint, trouble.Problem)
+				awaitTrouble(v, finding.TierAwaitsPoint.Cause, finding.Problem)
 				if p, _ := v.Brokers[0].Node.Peek("orders"); p.Replica.Leading {
 					t.Error("the partition would take writes at offsets that the store has")
 				}

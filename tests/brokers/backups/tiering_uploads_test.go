@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"
@@ -53,7 +53,7 @@ func TestReadBack_NeedsASecondMember(t *testing.T) {
 			}
 		}
 		wantUnread("stale mount")
-		awaitTrouble(v, objects.NoStore, trouble.Warning)
+		awaitTrouble(v, objects.NoStore, finding.Warning)
 		v.Must(v.Brokers[1].Stop())
 		wantUnread("none is running")
 		v.StartAll()

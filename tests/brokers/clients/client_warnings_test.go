@@ -52,8 +52,8 @@ func (s dropRig) clientWarnings() (ofHealth, ofDoctor string) {
 	}
 	r := risk.Assess(facts)
 	for _, f := range append(r.Findings, r.Topic("orders").Findings...) {
-		if strings.Contains(f.What, `client "`) {
-			ofDoctor += strings.Join(append([]string{string(f.Cause), f.What, f.Advice}, f.Commands...), " ") + "\n"
+		if strings.Contains(f.Text, `client "`) {
+			ofDoctor += strings.Join(append([]string{f.Kind.Code, f.Text, f.Fix}, f.Commands...), " ") + "\n"
 		}
 	}
 	return ofHealth, ofDoctor

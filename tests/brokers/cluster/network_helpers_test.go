@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
@@ -232,7 +232,7 @@ func (m *mesh) wantStop(through, stopped *brokertest.Broker, refusal string) {
 			return err
 		}
 		v, replace := seen.CanStop(ids), seen.CanReplace(stopped.ID)
-		if (v.Worst() == healthcheck.Warning) != (refusal == "") || !strings.Contains(fmt.Sprint(replace.Reasons), refusal) {
+		if (v.Worst() == finding.Warning) != (refusal == "") || !strings.Contains(fmt.Sprint(replace.Reasons), refusal) {
 			m.T.Errorf("the stop of broker %d: %+v\nwant the refusal %q", stopped.ID, v.Obstacles, refusal)
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
@@ -350,7 +351,7 @@ func tryRisk(t *testing.T, seed uint64, plan riskPlan, all outages, seen map[str
 			wrong("a record is lost, and the doctor had not said so while all replicas were in sync")
 		case isStopped != all.complete(r.Stops, false):
 			wrong(fmt.Sprintf("writes are stopped: %v, and the doctor has said the opposite", isStopped))
-		case len(racks) == 1 && (isLost && r.Level < risk.CanLose || isStopped && r.Level < risk.CanStop):
+		case len(racks) == 1 && (isLost && r.Level < finding.CanLose || isStopped && r.Level < finding.CanStop):
 			wrong(fmt.Sprintf("one rack has been enough, and the topic was only %q", r.Level))
 		case isLost && len(all) < r.ToLoss, isStopped && len(all) < r.ToStop:
 			wrong(fmt.Sprintf("the margin was %+v", r.Margin))

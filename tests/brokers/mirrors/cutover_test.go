@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
@@ -367,7 +368,7 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer mute.Close()
-		if r, err := s.Link().Check(t.Context(), cutover.TopicSelector{}); err != nil || r.Count(cutover.Problem) != 1 {
+		if r, err := s.Link().Check(t.Context(), cutover.TopicSelector{}); err != nil || r.Count(finding.Problem) != 1 {
 			t.Errorf("the check of a silent source: %+v, %v", r, err)
 		}
 		if _, err := s.Link().PlanPromotion(t.Context(), fixture.Planned); err == nil ||

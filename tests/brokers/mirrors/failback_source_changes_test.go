@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/mirrorstatus"
@@ -35,7 +36,7 @@ func wantLostThere(s fixture.Sites, want bool) {
 	s.T.Helper()
 	<-time.After(90 * time.Second)
 	troubles := mirrorstatus.Summarize(s.Status()).Problems
-	if got := slices.ContainsFunc(troubles, func(x mirrorstatus.Problem) bool { return x.Cause == "lost-at-source" }); got != want {
+	if got := slices.ContainsFunc(troubles, func(x finding.Finding) bool { return x.Cause == "lost-at-source" }); got != want {
 		s.T.Errorf("want a loss at the source: %t; the troubles are %v", want, troubles)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -409,7 +410,7 @@ func TestMoveBack_HoldsHereWhileTheSourceCompacts(t *testing.T) {
 		s.Target.SetTopic("orders", "retention.bytes", "1")
 		awaitFewer(s.Source, "orders", 18)
 		<-time.After(15 * time.Minute)
-		if troubles := mirrorstatus.Summarize(s.Status()).Problems; len(troubles) != 1 || troubles[0].Cause != mirrorstatus.Closed {
+		if troubles := mirrorstatus.Summarize(s.Status()).Problems; len(troubles) != 1 || troubles[0].Kind != finding.FailbackUnfinished {
 			t.Errorf("the troubles are %v", troubles)
 		}
 		want := s.Target.Records("orders")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/mirrorstatus"
@@ -45,7 +46,7 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	var wrong []error
 	summary := mirrorstatus.Summarize(s.Status())
 	if summary.State != mirrorstatus.Copying || summary.Lag != 5 ||
-		!slices.ContainsFunc(summary.Problems, func(x mirrorstatus.Problem) bool { return x.Cause == mirrorstatus.Withheld }) {
+		!slices.ContainsFunc(summary.Problems, func(x finding.Finding) bool { return x.Kind == finding.SourceWithholds }) {
 		wrong = append(wrong, fmt.Errorf("status: %s with the lag %d, and %v", summary.State, summary.Lag, summary.Problems))
 	}
 	if summary.Window < 90*time.Second {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
@@ -32,7 +33,7 @@ func standBy(s fixture.SchemaSites) mirrorcall.Status {
 func wantSchemaTrouble(s fixture.SchemaSites, cause mirrorsource.Cause) {
 	s.T.Helper()
 	all := mirrorstatus.Summarize(s.Status()).Problems
-	if !slices.ContainsFunc(all, func(x mirrorstatus.Problem) bool { return x.Cause == cause }) && len(all)+len(cause) > 0 {
+	if !slices.ContainsFunc(all, func(x finding.Finding) bool { return x.Cause == string(cause) }) && len(all)+len(cause) > 0 {
 		s.T.Errorf("want the trouble %q: %+v", cause, all)
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/ops/trouble"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/polling"
@@ -149,7 +149,7 @@ func TestWindow_HealthFailsWithoutACopy(t *testing.T) {
 		s := guardOrders(fixture.StartSites(t, 1, 1))
 		s.MustAdmin(kadm.NewClient(s.Source.Admin).DeleteTopic(t.Context(), "orders"))
 		s.Topic("orders", 1)
-		fails := func() bool { return trouble.HasProblem(mirrorstatus.Summarize(s.Status()).Problems) }
+		fails := func() bool { return finding.AnyUnhealthy(mirrorstatus.Summarize(s.Status()).Problems) }
 		if <-time.After(4 * time.Minute); fails() {
 			t.Errorf("health fails within the limit: %v", mirrorstatus.Summarize(s.Status()).Problems)
 		}

@@ -1,0 +1,72 @@
+package finding
+
+// These kinds are in the section "Groups, producers, transactions and schemas".
+var (
+	GroupsUnloaded = clients.declare(Kind{Code: "groups-unloaded", Severity: Problem, Check: "groups",
+		Meaning: "The coordinator is loading.",
+		Remedy:  "If that lasts, read its log."})
+	OffsetsTopicUncreatable = clients.declare(Kind{Code: "offsets-topic-uncreatable", Severity: Warning, Check: "groups",
+		Meaning: "There are too few brokers for `__consumer_offsets`, so no group works.",
+		Remedy:  "Start more, or remove the named setting."})
+	GroupMemory = clients.declare(Kind{Code: "group-memory", Severity: Warning, Others: []Severity{Problem}, Check: "group memory",
+		Meaning: "Groups are near [their limit](../guide/groups.md#limits).",
+		Remedy:  "Delete unused ones, lower `offsets.retention.minutes`, or give the container more memory."})
+	StuckShareGroup = clients.declare(Kind{Code: "stuck-queue", Severity: Warning, Check: "queues", Alert: "HoldfastQueueStuck",
+		Meaning: "A share group has [been stuck](../guide/queues.md#when-a-queue-is-stuck) for 30 s. It loses nothing, and a rolling " +
+			"restart may continue.",
+		Remedy: "Apply the printed fix."})
+	ProducerMemory = clients.declare(Kind{Code: "producer-memory", Severity: Warning, Others: []Severity{Problem},
+		Check: "producer memory", Alert: "HoldfastManyProducers",
+		Meaning: "Producer state uses over half of `producer.state.max.bytes`. This is a warning until new producers must wait.",
+		Remedy:  "[Find the application](../guide/sizing.md#producers)."})
+	DroppedRecords = clients.declare(Kind{Code: "dropped-records", Severity: Warning, Others: []Severity{Passing},
+		Lines:   []string{"dropped records: ..."},
+		Meaning: "Records sent with `acks=0` were rejected, and are lost.",
+		Remedy:  "[Fix the producer](../guide/producers.md), and run `producer accept`."})
+	FailedSends = clients.declare(Kind{Code: "failed-sends", Severity: Warning, Others: []Severity{Passing},
+		Lines: []string{"failed sends: ..."},
+		Meaning: "Sends failed. The application may have repeated them, so check before you resend. Errors in transactions and of " +
+			"unauthorised users are only advice.",
+		Remedy: "[Fix the producer](../guide/producers.md), and run `producer accept`."})
+	ProducersUnlisted = clients.declare(Kind{Code: "producers-unlisted", Severity: Warning, Lines: []string{"producer errors: ..."},
+		Meaning: "The list of producers is incomplete: over ten have errors, or a broker has not reported.",
+		Remedy:  "Run `producer list --errors`."})
+	MissingTopic = clients.declare(Kind{Code: "missing-topic", Severity: Warning, Lines: []string{"missing topic: ..."},
+		Meaning: "A client [asks for a topic that does not " +
+			"exist](../guide/producers.md#a-client-asks-for-a-topic-that-does-not-exist).",
+		Remedy: "Create it, or correct the name or the ACLs. The warning ends two minutes after the last request."})
+	TransactionInDoubt = clients.declare(Kind{Code: "transaction-in-doubt", Severity: Problem,
+		Check: "transactions", Alert: "HoldfastTransactionInDoubt",
+		Meaning: "A transaction's outcome may be lost.",
+		Remedy:  "[Resolve it](../guide/exactly-once.md#a-transaction-in-doubt)."})
+	TransactionStuck = clients.declare(Kind{Code: "transaction-stuck", Severity: Problem,
+		Check: "transactions", Alert: "HoldfastTransactionStuck",
+		Meaning: "A transaction [does not end](../guide/exactly-once.md#a-stuck-transaction).",
+		Remedy:  "Run the printed command."})
+	TransactionsRefused = clients.declare(Kind{Code: "transactions-refused", Severity: Problem,
+		Check: "transactions", Alert: "HoldfastTransactionsRefused",
+		Meaning: "A coordinator cannot load, write, or accept new ids.",
+		Remedy:  "Wait a moment, then follow the line's advice."})
+	MarkerUnreadable = clients.declare(Kind{Code: "marker-unreadable", Severity: Problem,
+		Check: "transactions", Alert: "HoldfastCorruption",
+		Meaning: "Corrupt records may hide a transaction marker.",
+		Remedy:  "Wait for the repair, or run `topic recover`."})
+	LongTransaction = clients.declare(Kind{Code: "long-transaction", Severity: Warning,
+		Check: "transactions", Cause: "long-transaction", Alert: "HoldfastTransactionLong",
+		Meaning: "A transaction has blocked consumers for over a minute.",
+		Remedy:  "Wait, or abort it."})
+	TransactionTopicUncreatable = clients.declare(Kind{Code: "transaction-topic-uncreatable", Severity: Warning,
+		Check: "transactions", Cause: "too-few-brokers",
+		Meaning: "There are too few brokers for `__transaction_state`.",
+		Remedy:  "Start more, or remove the named setting."})
+	ManyTransactionalIDs = clients.declare(Kind{Code: "many-transactional-ids", Severity: Warning,
+		Check: "transactional ids", Alert: "HoldfastTransactionalIDsRunOut",
+		Meaning: "The ids use half of their memory limit.",
+		Remedy:  "[Let them expire sooner](../guide/exactly-once.md#too-many-transactional-ids)."})
+	SchemasUnloaded = clients.declare(Kind{Code: "schemas-unloaded", Severity: Problem, Check: "schemas",
+		Meaning: "The schema registry is loading.",
+		Remedy:  "If that lasts, read the log."})
+	SchemaMemory = clients.declare(Kind{Code: "schema-memory", Severity: Warning, Check: "schemas",
+		Meaning: "The schema registry is nearly full.",
+		Remedy:  "Permanently delete unused schemas, or give the container more memory."})
+)

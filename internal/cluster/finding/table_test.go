@@ -1,0 +1,27 @@
+package finding
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"testing"
+
+	"holdfast/tests/harness/goldentest"
+)
+
+// Scripts, alert rules and other versions read these names, so the golden file may only gain lines.
+func TestGolden_TheTableIsCompleteAndKeepsItsNames(t *testing.T) {
+	var lines []string
+	seen, isCode := map[string]bool{}, regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
+	for k := range Kinds {
+		if seen[k.Code] || !isCode.MatchString(k.Code) || k.Severity == Safe || k.Meaning == "" || k.Remedy == "" {
+			t.Errorf("%q needs a unique code in lower case, a severity, a meaning and a remedy", k)
+		}
+		seen[k.Code], lines = true, append(lines, fmt.Sprintf("%s check=%q cause=%q", k, k.Check, k.Cause))
+	}
+	for _, name := range severityNames {
+		lines = append(lines, "severity "+name)
+	}
+	slices.Sort(lines)
+	goldentest.Lines(t, "testdata/names.txt", lines, func(_, _ string) bool { return false })
+}
