@@ -14,7 +14,7 @@ var (
 		Remedy: "Run `archive claim` on the production cluster, or `archive init --beside` on a copy. Without `archive.url`, this is " +
 			"a warning."})
 	RestoreStopped = backups.declare(Kind{Code: "restore-stopped", Severity: Problem,
-		Lines:   []string{"restore N has stopped", "cannot read its point"},
+		Lines:   []string{"restore ... has stopped", "cannot read its point"},
 		Meaning: "A backup file is missing or corrupt.",
 		Remedy:  "Put it back, choose another restore point, or end the restore with `archive finish N`."})
 	TierAwaitsPoint = backups.declare(Kind{Code: "tier-awaits-point", Severity: Problem,
@@ -49,7 +49,7 @@ var (
 		Meaning: "The cluster has no archive.",
 		Remedy:  "Run `archive init`."})
 	BackupStoreFails = backups.declare(Kind{Code: "backup-store-fails", Severity: Warning, Others: []Severity{Passing},
-		Lines:   []string{"cannot use the store (CAUSE)", "the controller cannot make restore points (CAUSE)"},
+		Lines:   []string{"cannot use the store (...)", "the controller cannot make restore points (...)"},
 		Meaning: "The store fails. Brokers report it after a minute, and keep retrying.",
 		Remedy:  "[Look up the cause](stores.md#when-the-store-fails)."})
 	BackupTokenExpires = backups.declare(Kind{Code: "backup-token-expires", Severity: Warning,
@@ -107,7 +107,7 @@ var (
 		Meaning: "Consumers wait at the named offsets.",
 		Remedy:  "[Put the object back, or drop its records](tiering.md#lost-objects)."})
 	BackupDamaged = backups.declare(Kind{Code: "backup-damaged", Severity: Warning,
-		Cause: "damaged", Lines: []string{"N restore points do not restore whole", "the archive is damaged"},
+		Cause: "damaged", Lines: []string{"... not restore whole", "the archive is damaged"},
 		Meaning: "The brokers [upload the records again](archive.md#damage).",
 		Remedy:  "Put intact files back if you can, and find the cause."})
 	BackupUnverified = backups.declare(Kind{Code: "backup-unverified", Severity: Warning,

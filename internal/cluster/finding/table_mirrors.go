@@ -31,7 +31,7 @@ var (
 		Meaning: "The mirror's state is not known.",
 		Remedy:  "Try again, then start the brokers that are down."})
 	MirrorPaused = mirrors.declare(Kind{Code: "mirror-paused", Severity: Warning, Others: []Severity{Passing},
-		Lines:   []string{"paused (CAUSE)", "the controller cannot follow the source (CAUSE)"},
+		Lines:   []string{"paused (...)", "the controller cannot follow the source (...)"},
 		Meaning: "Copying has paused, and the brokers keep retrying.",
 		Remedy:  "[Look up the cause and its fix](mirrors.md#why-a-link-pauses)."})
 	MirrorLacksSchemas = mirrors.declare(Kind{Code: "mirror-lacks-schemas", Severity: Warning, Others: []Severity{Passing},
@@ -55,7 +55,7 @@ var (
 		Remedy: "Change the pattern of topics to mirror, or delete the local topic unless you [keep it for a " +
 			"failback](../guide/standby.md#fail-back)."})
 	MirrorLeftOut = mirrors.declare(Kind{Code: "mirror-left-out", Severity: Warning,
-		Lines:   []string{"left out (CAUSE)", "the last round has left out"},
+		Lines:   []string{"left out (...)", "the last round has left out"},
 		Meaning: "The named items are skipped, and the reported lag ignores them.",
 		Remedy:  "For `has-members`, give the local consumers another `group.id`."})
 	MirrorMissedTombstones = mirrors.declare(Kind{Code: "mirror-missed-tombstones", Severity: Warning,
