@@ -52,6 +52,7 @@
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison
 //	load.go         the smoothed traffic of its partitions, for balancing
+//	state_log.go    log lines and counters for changes of brokers, ISRs and leaders
 //	losses.go       the loss ledger, for the admin listener
 //	scrub.go        what health says of the scrub
 //	last_run.go     what this process leaves for the next one

@@ -151,6 +151,7 @@ type Node struct {
 	tokenKeys map[string]*jwks.Keys
 	proof     *secretCheck
 	stopWait  stopWait
+	states    *stateLog
 
 	transactions *txnsvc.Coordinator
 	accepted     atomic.Uint64 // connections

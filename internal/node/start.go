@@ -107,6 +107,9 @@ func (n *Node) openDirectory() (err error) {
 	if err != nil {
 		return n.explainFull(err)
 	}
+	if n.dir.Identity().Starts > 1 && n.dir.PreviousEpoch() == datadir.NoBrokerEpoch {
+		n.o.Log.Warn("the previous run of this broker has not recorded a clean shutdown")
+	}
 	n.runs, err = n.openRunRecorder()
 	return err
 }
@@ -285,6 +288,8 @@ func (n *Node) build(background context.Context) {
 		n.locate(b)
 	}
 	n.present.Store(&present{quorum: n.quorum, life: n.life})
+	n.states = &stateLog{n: n, wake: make(chan struct{}, 1)}
+	n.group.Go(func() { n.states.run(background) })
 	n.quorum.Subscribe(func(delta meta.Delta, image *meta.Image) {
 		n.locateAll(delta, image)
 		n.broker.Changed(delta, image)
@@ -293,6 +298,7 @@ func (n *Node) build(background context.Context) {
 		n.mover.Changed(delta)
 		n.schemas.registrar.Changed(image)
 		n.runs.metadataChanged(delta)
+		n.states.metadataChanged(delta)
 		if delta.Security() && n.built.Load() {
 			n.api.UsersChanged(image)
 		}

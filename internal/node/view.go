@@ -234,6 +234,7 @@ func (n *Node) fillRequests(v *admin.View) {
 	}
 	v.FetchSessions, v.FetchSessionsRefused = n.api.FetchSessions()
 	v.UnheardChanges, v.PushedBytes = s.Unheard.Load(), n.pushes.Taken()
+	v.ISRShrinks, v.ISRExpansions = n.states.shrinks.Load(), n.states.expansions.Load()
 	for _, k := range wire.APIs() {
 		if total, failed := s.Requests(k.Key); total > 0 {
 			v.Requests = append(v.Requests, admin.Requests{API: k.Name, Total: total, Failed: failed})

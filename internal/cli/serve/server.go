@@ -252,6 +252,7 @@ func (a *app) serve(ctx context.Context, o serverOptions, schemas devRegistry) e
 	if b.DataDir, err = filepath.Abs(b.DataDir); err != nil {
 		return err
 	}
+	logger.Info("starting", "version", a.Version, "pid", os.Getpid())
 	for _, w := range b.Unsafe() {
 		if !strings.HasPrefix(w.Key, "log.dir") { // said below, of the whole path
 			logger.Warn("unsafe setting", "setting", w.Key, "cost", w.Text)

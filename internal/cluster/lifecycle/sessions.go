@@ -141,7 +141,11 @@ func (l *Lifecycle) fence(ctx context.Context, b *meta.Broker, reason string) bo
 		l.o.Log.Warn("a broker cannot be fenced now", "broker", b.ID, "epoch", b.Epoch, "reason", reason, "error", err)
 		return false
 	}
-	l.logFenced(b, reason)
+	if b.ShuttingDown {
+		l.o.Log.Info("broker has left after a controlled shutdown", "broker", b.ID, "epoch", b.Epoch)
+	} else {
+		l.logFenced(b, reason)
+	}
 	return true
 }
 

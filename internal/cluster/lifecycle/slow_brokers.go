@@ -131,6 +131,6 @@ func (d *SlowBrokerMonitor) submit(ctx context.Context, command controller.Comma
 		d.l.o.Log.Warn("broker demoted: it is slow, and writes wait for it only where it is needed", "broker", c.Broker,
 			"disk", c.Delays.Disk, "round_trip", c.Delays.Link, "others", c.Delays.Others)
 	case controller.PromoteBroker:
-		d.l.o.Log.Info("broker counts like the others again", "broker", c.Broker)
+		d.l.o.Log.Info("broker is no longer demoted", "broker", c.Broker)
 	}
 }

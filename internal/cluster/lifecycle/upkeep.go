@@ -73,10 +73,18 @@ func (l *Lifecycle) try(ctx context.Context, what string, command controller.Com
 		l.o.Log.Debug("a periodic task of the controller failed", "what", what, "error", err)
 		return reply, false
 	}
+	summed := 0
 	for _, r := range reply.Partitions {
-		if r.Code == kafka.ErrNone {
+		switch {
+		case r.Code != kafka.ErrNone:
+		case r.Message == "" && len(reply.Partitions) > 1:
+			summed++
+		default:
 			l.o.Log.Info("the controller changes a partition", "what", what, "topic", r.Topic, "partition", r.Partition, "note", r.Message)
 		}
+	}
+	if summed > 0 {
+		l.o.Log.Info("the controller changes partitions", "what", what, "partitions", summed)
 	}
 	return reply, true
 }

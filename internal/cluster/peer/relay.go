@@ -50,7 +50,7 @@ func (p *Peers) Relay(ctx context.Context, q *wire.RelayRequest) *wire.RelayResp
 func (p *Peers) forwardRelayed(ctx context.Context, q *wire.RelayRequest) (wire.Message, error) {
 	key, purpose := kafka.APIKey(q.APIKey), Purpose(q.Purpose)
 	if !isRelayed(key) || purpose < Report || purpose > Letter {
-		return nil, fmt.Errorf("request %d for purpose %d is not passed on", key, purpose)
+		return nil, fmt.Errorf("request %s for purpose %d is not passed on", wire.Label(key), purpose)
 	}
 	request, response := wire.NewRequest(key), wire.NewResponse(key)
 	if err := request.Decode(q.Body, 0); err != nil {

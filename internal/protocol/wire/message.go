@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"fmt"
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
@@ -135,6 +136,14 @@ func rowOf(key kafka.APIKey) *API {
 func Name(key kafka.APIKey) string {
 	a, _ := Lookup(key)
 	return a.Name
+}
+
+// Label names a request in a message: by its name, or by its number if the key is unknown.
+func Label(key kafka.APIKey) string {
+	if name := Name(key); name != "" {
+		return name
+	}
+	return fmt.Sprintf("API key %d", key)
 }
 
 // MaxVersion returns the highest known version, -1 for an unknown key.

@@ -97,11 +97,15 @@ func (b *Broker) sayUpkeep(p *partition.Partition, done partition.Upkeep, err er
 		b.o.Log.Error("retention failed", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 	}
 	for _, d := range done.Deleted {
-		what := "retention deleted a segment"
+		// The line "removing records" has already named these offsets. Only on a follower does it not show an eviction.
+		say, what := b.o.Log.Debug, "retention deleted a segment"
 		if isEviction(d, p.Tier()) {
+			if d.Reason != log.Evicted {
+				say = b.o.Log.Info
+			}
 			what, d.Reason = "evicted a segment whose records are in the store", log.Evicted
 		}
-		b.o.Log.Info(what, "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
+		say(what, "topic", p.Topic(), "partition", p.ID().Partition, "base", d.Base, "end", d.End,
 			"bytes", d.Size, "reason", d.Reason.String())
 	}
 }

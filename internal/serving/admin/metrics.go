@@ -215,6 +215,9 @@ func (e emitter) replicaManager(v *View) {
 	e.gauge("kafka_server_replicamanager_underreplicatedpartitions",
 		"Partitions led here with a replica out of sync, other than the target of a reassignment.", under)
 	e.gauge("kafka_server_replicamanager_underminisrpartitioncount", "Partitions led here that refuse writes.", underMin)
+	e.counter("kafka_server_replicamanager_isrshrinks_total", "ISR shrinks of partitions led here, also for a controlled shutdown.",
+		float64(v.ISRShrinks))
+	e.counter("kafka_server_replicamanager_isrexpands_total", "ISR expansions of partitions led here.", float64(v.ISRExpansions))
 	e.gauge("kafka_server_replicamanager_atminisrpartitioncount", "Partitions led here at min.insync.replicas.", atMin)
 	e.gauge("kafka_server_replicamanager_offlinereplicacount", "Replicas on a stopped directory.", number(v.Storage.Failed)*float64(len(v.Partitions)))
 }

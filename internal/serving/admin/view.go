@@ -44,14 +44,16 @@ type View struct {
 	FetchSessionsRefused int64
 	// PushedBytes are those of records that leaders have pushed to this broker.
 	PushedBytes int64
-	Storage     Storage
-	Cleaner     Cleaner
-	Quorum      Quorum
-	Audit       Audit
-	WeakAcks    report.WeakAcks
-	WeakClients []report.WeakClient
-	Address     string // host:port that clients are told
-	Groups      []Group
+	// ISRShrinks and ISRExpansions count the ISR changes of partitions while this broker has led them.
+	ISRShrinks, ISRExpansions int64
+	Storage                   Storage
+	Cleaner                   Cleaner
+	Quorum                    Quorum
+	Audit                     Audit
+	WeakAcks                  report.WeakAcks
+	WeakClients               []report.WeakClient
+	Address                   string // host:port that clients are told
+	Groups                    []Group
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
 	Unread       Unread

@@ -432,7 +432,7 @@ func (a *API) malformed(r *Request, err error) *Reply {
 func (r *Request) drop(why string, details ...any) *Reply {
 	id := r.clientID()
 	id = strings.Clone(id[:min(len(id), clientIDMax)]) // the line is written when the frame is gone
-	return dropFor(why, append([]any{"client_id", id, "key", int16(r.Header.Key), "version", r.Header.Version}, details...)...)
+	return dropFor(why, append([]any{"client_id", id, "request", wire.Label(r.Header.Key), "version", r.Header.Version}, details...)...)
 }
 
 func (a *API) fail(r *Request) {

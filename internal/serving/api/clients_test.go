@@ -74,7 +74,7 @@ func TestClosed_TheLogSaysWhy(t *testing.T) {
 		for want, q := range map[string]kmsg.Request{
 			"topic=missing partition=0 code=UNKNOWN_TOPIC_OR_PARTITION": produceTo(9, 0, "missing", one("a")),
 			"a client claims to be a replica":                           fetchFrom(0, func(q *kmsg.FetchRequest) { q.ReplicaID = 1 }),
-			"client_id=test key=4 version=0":                            &kmsg.LeaderAndISRRequest{},
+			"client_id=test request=LeaderAndIsr version=0":             &kmsg.LeaderAndISRRequest{},
 		} {
 			c := l.dial()
 			c.send(q)

@@ -4,6 +4,7 @@ import (
 	"net"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/refusallog"
 )
 
@@ -24,6 +25,7 @@ func (a *API) complain(r *Request, code kafka.ErrorCode, topic, why string) {
 	if code == kafka.ErrUnknownTopicOrPartition || code == kafka.ErrUnknownTopicID {
 		say = a.o.Log.Info // perhaps it is ahead of this broker
 	}
-	say("a client's request was refused; the same message is not repeated for a minute", "client", r.Conn.Client, "client_id", r.clientID(), "software", r.Conn.software(), "request", int16(r.Header.Key),
+	say("a client's request was refused; the same message is not repeated for a minute", "client", r.Conn.Client,
+		"client_id", r.clientID(), "software", r.Conn.software(), "request", wire.Label(r.Header.Key),
 		"code", code.Error(), "topic", topic, "reason", why)
 }

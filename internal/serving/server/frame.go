@@ -136,7 +136,7 @@ func (c *conn) readLarge(size int) (frame, error) {
 	key := kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:]))
 	frameMax, factor := c.s.o.Handler.Limits(&c.api, key)
 	if size > frameMax {
-		return frame{}, &badFrame{fmt.Sprintf("frame of %d bytes for api key %d, which takes at most %d", size, key, frameMax)}
+		return frame{}, &badFrame{fmt.Sprintf("frame of %d bytes for %s, which takes at most %d", size, wire.Label(key), frameMax)}
 	}
 	if c.api.NeedsLogin() {
 		return c.readPreAuthFrame(size)

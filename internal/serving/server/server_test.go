@@ -327,7 +327,7 @@ func TestServer_ClosesBadAndSlowConnections(t *testing.T) {
 	}{
 		{"negative size", []byte{0xff, 0xff, 0xff, 0xff}, time.Second, "frame of -1 bytes, a request has 8 to"},
 		{"size zero", []byte{0, 0, 0, 0}, time.Second, "frame of 0 bytes, a request has 8 to"},
-		{"larger than the api takes", request(0, 1, 70<<10)[:64], time.Second, "for api key 2, which takes at most 65536"},
+		{"larger than the api takes", request(0, 1, 70<<10)[:64], time.Second, "for ListOffsets, which takes at most 65536"},
 		{"a client id longer than the frame", longID, time.Second, "bad request"},
 		{"a first frame that never ends", request(0, 1, 1000)[:100], 40 * time.Second, "does not arrive"},
 		{"a frame that never ends", append(request(0, 1, 0), request(0, 1, 1000)[:100]...), 40 * time.Second, "does not arrive"},

@@ -102,7 +102,7 @@ func TestPermits_EachRemovalIsALine(t *testing.T) {
 	for _, match := range line.FindAllStringSubmatch(said.String(), -1) {
 		got = append(got, match[1])
 	}
-	want := []string{`from=0 to=20 cause="log start raised"`, `from=0 to=15 cause="below the log start"`,
+	want := []string{`from=0 to=20 cause="log start raised"`,
 		`from=15 to=45 cause=retention.bytes`, `from=45 to=60 cause="repaired from another replica"`,
 		`from=75 to=105 cause="truncated to the leader's log"`, `from=45 to=75 cause="log start raised"`}
 	if !slices.Equal(got, want) {

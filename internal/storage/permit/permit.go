@@ -48,13 +48,13 @@ type Permit struct {
 var errNoPermit = errors.New("records cannot be removed without a permit")
 
 // Grant returns a permit for a removal, and writes the removal to the broker's log unless its offset range is
-// empty. It returns ErrClosed if the scope has ended.
+// empty, or was logged when the log start offset rose. It returns ErrClosed if the scope has ended.
 func (s *Scope) Grant(r Removal) (Permit, error) {
 	if err := s.enter(); err != nil {
 		return Permit{}, err
 	}
 	s.leave()
-	if s.log != nil && (r.From < r.To || r.To == kafka.NoOffset) {
+	if s.log != nil && r.Cause != BelowStart && (r.From < r.To || r.To == kafka.NoOffset) {
 		s.log.Info("removing records", "topic", r.Topic, "topic_id", r.ID.TopicID, "partition", r.ID.Partition,
 			"from", r.From, "to", r.To, "cause", string(r.Cause))
 	}

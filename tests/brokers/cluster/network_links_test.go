@@ -517,7 +517,7 @@ func TestLinks_ACutOffBrokerIsDemoted(t *testing.T) {
 			<-time.After(20 * time.Second)
 			m.mustWrite(rest[0])
 		}
-		wantNotLogged(m.Cluster, "counts like the others again")
+		wantNotLogged(m.Cluster, "no longer demoted")
 		m.heal()
 		<-time.After(70 * time.Second)
 		m.wantHealth(rest[0])
