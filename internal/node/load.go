@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/loadmeter"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/chart"
 	"holdfast/internal/serving/report"
 )
@@ -33,9 +34,9 @@ func (n *Node) sampleLoad() {
 	}
 	var counts []loadmeter.Count
 	var charted []chart.Count
-	n.broker.Totals.TakeTraffic(func(id kafka.TopicIDPartition, in, out, records int64) {
-		charted = append(charted, chart.Count{Topic: id.TopicID, BytesIn: in, BytesOut: out, RecordsIn: records})
-		counts = append(counts, loadmeter.Count{Of: id, In: in, Out: out})
+	n.broker.Totals.TakeTraffic(func(id kafka.TopicIDPartition, t partition.Traffic) {
+		charted = append(charted, chart.Count{Topic: id.TopicID, BytesIn: t.BytesIn, BytesOut: t.BytesOut, RecordsIn: t.RecordsIn})
+		counts = append(counts, loadmeter.Count{Of: id, In: t.BytesIn, Out: t.BytesOut, FollowerOut: t.FollowerOut})
 	})
 	n.charts.AddTraffic(charted)
 	n.load.meter.Sample(counts, now, n.smoothingPeriod())

@@ -72,11 +72,15 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 	}
 	var totals, grid [][]any
 	var rows []row
-	omitted := 0
+	omitted, betweenBrokers := 0, 0
 	for _, b := range all.Brokers {
 		totals = append(totals, []any{fmt.Sprint(b.Broker), b.Open, b.Limit})
 		omitted += b.Omitted
 		for _, g := range b.Groups {
+			if !wide && g.HasOnlyBrokers() {
+				betweenBrokers += g.Connections
+				continue
+			}
 			rows = append(rows, row{fmt.Sprint(b.Broker), g})
 		}
 	}
@@ -99,6 +103,9 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 		command.GridText(append(header, "CONNECTIONS", "IDLE", "RECEIVED", "SENT"), grid)
 	if omitted > 0 {
 		text += fmt.Sprintf("and %d more rows; --by address sums them up, and -O wide lists up to 1000 for each broker\n", omitted)
+	}
+	if betweenBrokers > 0 {
+		text += "and " + units.Plural(betweenBrokers, "connection") + " between brokers, which -O wide lists\n"
 	}
 	for _, why := range all.Unknown {
 		text += "  ! " + why + "\n"

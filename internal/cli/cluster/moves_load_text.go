@@ -25,6 +25,8 @@ func changeText(s reassignment.Status, now, after any) string {
 // is unknown. It returns "" if the controller runs an older version.
 func trafficText(s reassignment.Status) string {
 	switch {
+	case !s.TrafficKnown && !s.Balancing && s.RunningCount+s.PlannedCount > 0:
+		return "" // How a balance would work says nothing about these reassignments.
 	case s.TrafficUnknown != "":
 		return "The traffic is not known: " + display.Clean(s.TrafficUnknown) + ".\nWithout it, a balance spreads each topic evenly."
 	case s.Continuous == nil:

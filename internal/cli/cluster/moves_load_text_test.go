@@ -36,3 +36,10 @@ func TestMovesText_ShowsNoTrafficForABrokerThatIsDown(t *testing.T) {
 		t.Errorf("a broker that is down is shown with traffic: %s", text)
 	}
 }
+
+func TestMovesText_SaysOnlyWhatAppliesToAnOperatorsMove(t *testing.T) {
+	s := reassignment.Status{RunningCount: 1, BytesLeft: 1 << 30, SecondsLeft: 32, Unthrottled: true, TrafficUnknown: "a restart"}
+	if text := trafficText(s) + summaryText(s, true); !strings.Contains(text, "no time estimate.") || strings.Contains(text, "balance") {
+		t.Errorf("the text has an estimate, or speaks of a balance: %s", text)
+	}
+}

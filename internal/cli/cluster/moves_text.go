@@ -150,11 +150,14 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 	lines := []string{"No reassignment is running or planned."}
 	if s.RunningCount+s.PlannedCount > 0 {
 		left := ops.TimeLeft(s)
-		if !s.IsStalled() {
+		if s.HasEstimate() {
 			left += " at " + config.MoveRateKey
 		}
 		lines[0] = fmt.Sprintf("%d reassignment(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
 			units.Size(s.BytesLeft), left)
+	}
+	if s.Unthrottled {
+		lines = append(lines, config.MoveRateKey+" does not limit an operator's reassignment, or a partition below min.insync.replicas.")
 	}
 	for _, b := range s.Brokers {
 		if b.Actual != nil && b.Actual.BytesBehind > 0 {
@@ -185,8 +188,12 @@ func policyLines(s reassignment.Status) (lines []string) {
 			meta.LevelMoves))
 	case after < 0:
 		lines = append(lines, fmt.Sprintf("The replicas of a dead broker are not replaced (%s=-1).", config.ReplaceAfterKey))
+	case len(s.NotReplaced) > 0:
+		lines = append(lines, "The replicas of broker "+idsText(s.NotReplaced)+" are not replaced while several brokers are down. "+
+			"Decommission those that are gone for good.")
 	default:
-		lines = append(lines, fmt.Sprintf("The replicas of a broker that is down for %s are replaced (%s).", after, config.ReplaceAfterKey))
+		lines = append(lines, fmt.Sprintf("The replicas of a broker that is down for %s are replaced (%s), if another broker can take them.",
+			after, config.ReplaceAfterKey))
 	}
 	if len(s.Retired) > 0 {
 		lines = append(lines, "Decommissioned: "+idsText(s.Retired)+".")

@@ -4,6 +4,9 @@
 // handled as a partition's leader. After a leader change, the old leader's average decays while the new leader's
 // average rises. The sum over all brokers is therefore the partition's average, no matter who led it.
 //
+// What consumers read from a follower counts for the broker that serves it. The planner does not get those reads,
+// because they would not move with the leadership.
+//
 // # Invariants
 //
 //  1. A partition without traffic causes no work, and its entry is removed.

@@ -14,12 +14,14 @@ import (
 
 // Figures holds the traffic of a cluster. It must not be modified.
 type Figures struct {
-	// Traffic is the sum of the reports. It may be used for planning only if WhyIncomplete returns "".
+	// Traffic is the traffic of the leaders. It may be used for planning only if WhyIncomplete returns "".
 	Traffic reassignment.Traffic
 	period  time.Duration
 	// measured is the longest time for which a broker has been measuring.
 	measured time.Duration
 	reports  map[kafka.BrokerID]Report // reports holds the reports without their partitions.
+	// followerReads holds the bytes per second that consumers read from each follower.
+	followerReads map[reassignment.Replica]int64
 }
 
 // Combine adds up the reports of the brokers that replied.
@@ -30,7 +32,7 @@ func Combine(reports map[kafka.BrokerID]*Report, period time.Duration) *Figures 
 		r := *reports[id]
 		for _, p := range r.Partitions {
 			sum := sums[p.Of]
-			sums[p.Of] = average{in: sum.in + float64(p.In), out: sum.out + float64(p.Out)}
+			sums[p.Of] = average{in: sum.in + float64(p.In), out: sum.out + float64(p.Out-p.FollowerOut)}
 		}
 		r.Partitions = nil
 		f.reports[id], f.measured = r, max(f.measured, time.Duration(r.MeasuredMs)*time.Millisecond)
@@ -42,6 +44,14 @@ func Combine(reports map[kafka.BrokerID]*Report, period time.Duration) *Figures 
 		rate := reassignment.Rate{In: int64(math.Round(sum.in / weight)), Out: int64(math.Round(sum.out / weight))}
 		if rate.In > 0 || rate.Out > 0 {
 			f.Traffic[id] = rate
+		}
+	}
+	f.followerReads = map[reassignment.Replica]int64{}
+	for id, r := range reports {
+		for _, p := range r.Partitions {
+			if out := int64(math.Round(float64(p.FollowerOut) / weight)); out > 0 {
+				f.followerReads[reassignment.Replica{Of: p.Of, Broker: id}] = out
+			}
 		}
 	}
 	return f

@@ -110,3 +110,17 @@ func TestStatus_ASilentBrokerIsUnknownAndNotIdle(t *testing.T) {
 		t.Errorf("the idle topic has traffic: %+v", s)
 	}
 }
+
+func TestStatus_ReadsFromAFollowerCountForTheFollower(t *testing.T) {
+	leader, follower, now := loadmeter.New(began), loadmeter.New(began), began.Add(step)
+	leader.Sample([]loadmeter.Count{{Of: orders, In: 5000, Out: 500}}, now, period)
+	follower.Sample([]loadmeter.Count{{Of: orders, Out: 15000, FollowerOut: 15000}}, now, period)
+	f := loadmeter.Combine(reports{1: leader.Report(now, period), 2: follower.Report(now, period)}, period)
+	if got := f.Traffic[orders].Out; got != 100 {
+		t.Errorf("a balance plans with %d B/s of reads from the leader, want 100", got)
+	}
+	s := f.Status(cluster(t, kafka.NoBroker))
+	if s.OfBroker(1).Out != 100 || s.OfBroker(2).Out != 3000 || s.OfTopic(orders.TopicID).Out != 3100 {
+		t.Errorf("the brokers have %+v, and the topic has %+v", s.Brokers, s.OfTopic(orders.TopicID))
+	}
+}

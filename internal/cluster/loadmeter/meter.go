@@ -16,7 +16,7 @@ const (
 	idleRate = 0.01
 )
 
-// Meter holds the smoothed traffic of the partitions that one broker leads or has recently led. It is not safe for
+// Meter holds the smoothed traffic of the partitions that one broker has recently served. It is not safe for
 // concurrent use.
 type Meter struct {
 	began, sampled, pruned time.Time
@@ -26,14 +26,15 @@ type Meter struct {
 
 // average is a partition's traffic in bytes per second at a time.
 type average struct {
-	in, out float64
-	at      time.Time
+	in, out, followerOut float64
+	at                   time.Time
 }
 
 // Count is the number of bytes that producers wrote to a partition and consumers read from it since the last sample.
 type Count struct {
-	Of      kafka.TopicIDPartition
-	In, Out int64
+	Of          kafka.TopicIDPartition
+	In, Out     int64
+	FollowerOut int64 // FollowerOut is the part of Out that the broker served as a follower.
 }
 
 // Report is what a broker tells other brokers about its load. It is sent as JSON.
@@ -53,6 +54,8 @@ type PartitionRate struct {
 	Of  kafka.TopicIDPartition `json:"of"`
 	In  float32                `json:"in"`
 	Out float32                `json:"out"`
+	// FollowerOut is the part of Out that the broker served as a follower. Older brokers do not report it.
+	FollowerOut float32 `json:"follower_out,omitempty"`
 }
 
 // New returns a Meter that begins to measure at `now`.
@@ -74,7 +77,7 @@ func (m *Meter) Sample(counts []Count, now time.Time, period time.Duration) {
 	gain := (1 - decay(elapsed, period)) / elapsed.Seconds()
 	for _, c := range counts {
 		a := m.averages[c.Of].decayedTo(now, period)
-		m.averages[c.Of] = average{a.in + gain*float64(c.In), a.out + gain*float64(c.Out), now}
+		m.averages[c.Of] = average{a.in + gain*float64(c.In), a.out + gain*float64(c.Out), a.followerOut + gain*float64(c.FollowerOut), now}
 	}
 	if now.Sub(m.pruned) >= period {
 		m.prune(now, period)
@@ -87,7 +90,7 @@ func (m *Meter) Report(now time.Time, period time.Duration) *Report {
 	r := &Report{MeasuredMs: now.Sub(m.began).Milliseconds(), BeganEmpty: m.beganEmpty, DiskPercent: -1}
 	for id, a := range m.averages {
 		a = a.decayedTo(now, period)
-		r.Partitions = append(r.Partitions, PartitionRate{id, float32(a.in), float32(a.out)})
+		r.Partitions = append(r.Partitions, PartitionRate{id, float32(a.in), float32(a.out), float32(a.followerOut)})
 	}
 	return r
 }
@@ -102,7 +105,7 @@ func (m *Meter) prune(now time.Time, period time.Duration) {
 
 func (a average) decayedTo(now time.Time, period time.Duration) average {
 	left := decay(max(now.Sub(a.at), 0), period)
-	return average{a.in * left, a.out * left, now}
+	return average{a.in * left, a.out * left, a.followerOut * left, now}
 }
 
 // decay returns the fraction of an average that is left after a time without traffic.

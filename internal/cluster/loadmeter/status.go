@@ -27,7 +27,7 @@ type Rates struct {
 	Out int64 `json:"out_bytes_per_second"` // Out is what consumers read.
 }
 
-// BrokerStatus holds the traffic of the partitions that a broker leads, and the usage of its disk.
+// BrokerStatus holds the traffic of a broker's producers and consumers, and the usage of its disk.
 type BrokerStatus struct {
 	Rates
 	DiskPercent int `json:"disk_percent"` // DiskPercent is -1 if it is unknown.
@@ -55,27 +55,36 @@ func (s *Status) OfBroker(id int32) *BrokerStatus {
 	return nil
 }
 
-// Status sums up the traffic by broker and by topic. A partition's traffic counts for its current leader.
+// Status sums up the traffic by broker and by topic. A partition's traffic counts for its current leader, except
+// for the reads that a follower has served.
 func (f *Figures) Status(image *meta.Image) Status {
 	s := Status{PeriodMs: f.period.Milliseconds(), Brokers: map[kafka.BrokerID]BrokerStatus{}, Topics: map[string]*Rates{}}
 	for id, r := range f.reports {
 		s.Brokers[id] = BrokerStatus{DiskPercent: r.DiskPercent}
 	}
 	for id, rate := range f.Traffic {
-		t := image.TopicByID(id.TopicID)
-		p, exists := image.Partition(id)
-		if !exists || t.Deleted != nil {
-			continue
+		if p, exists := image.Partition(id); exists {
+			s.add(image.TopicByID(id.TopicID), p.Leader, Rates(rate))
 		}
-		sum := s.OfTopic(t.ID)
-		s.Topics[t.ID.String()] = &Rates{In: sum.In + rate.In, Out: sum.Out + rate.Out}
-		if b, reported := s.Brokers[p.Leader]; reported {
-			b.In, b.Out = b.In+rate.In, b.Out+rate.Out
-			s.Brokers[p.Leader] = b
-		}
+	}
+	for replica, out := range f.followerReads {
+		s.add(image.TopicByID(replica.Of.TopicID), replica.Broker, Rates{Out: out})
 	}
 	f.markUnknownTopics(image, s.Topics)
 	return s
+}
+
+// add counts traffic for a topic and a broker, unless the topic was deleted.
+func (s *Status) add(t *meta.Topic, broker kafka.BrokerID, rate Rates) {
+	if t == nil || t.Deleted != nil {
+		return
+	}
+	sum := s.OfTopic(t.ID)
+	s.Topics[t.ID.String()] = &Rates{In: sum.In + rate.In, Out: sum.Out + rate.Out}
+	if b, reported := s.Brokers[broker]; reported {
+		b.In, b.Out = b.In+rate.In, b.Out+rate.Out
+		s.Brokers[broker] = b
+	}
 }
 
 // markUnknownTopics sets to nil the traffic of each topic that has a leader without a report.

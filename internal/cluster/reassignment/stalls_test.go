@@ -89,3 +89,21 @@ func (c *cluster) watchFor(d time.Duration, each func(*cluster, *reassignment.In
 	}
 	return plan
 }
+
+func TestStatus_EstimatesAndPromisesOnlyWhatApplies(t *testing.T) {
+	c := newCluster(1)
+	c.add(ample, "", "", "", "")
+	c.place(2, 16*mib, 1, 2, 3)
+	c.mark(meta.Draining, 3)
+	if s := c.plan().Status(); !s.HasEstimate() {
+		t.Errorf("a drain has no estimate: %+v", s)
+	}
+	c.do(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: c.someTopic().Name, Replicas: ids{1, 2, 4}}}})
+	if s := c.plan().Status(); s.HasEstimate() {
+		t.Errorf("an operator's move is estimated at a rate that does not limit it: %+v", s)
+	}
+	c.stop(time.Minute, 1, 2)
+	if got := c.plan().Status().NotReplaced; len(got) != 2 {
+		t.Errorf("the brokers that are not replaced are %v, want 1 and 2", got)
+	}
+}

@@ -48,13 +48,22 @@ type Status struct {
 	// SecondsLeft estimates the remaining time: how long the broker with the most incoming data needs at
 	// move.bytes.per.second.
 	SecondsLeft int64 `json:"seconds_left"`
+	// Unthrottled is true if move.bytes.per.second does not limit every reassignment, so that SecondsLeft does not apply.
+	Unthrottled bool `json:"unthrottled,omitempty"`
 	// ReplaceAfterMs is how long a broker may be down before its replicas are replaced. -1 means never.
 	ReplaceAfterMs int64 `json:"replace_after_ms"`
+	// NotReplaced lists the down brokers to which ReplaceAfterMs does not apply, because several brokers are down.
+	NotReplaced []kafka.BrokerID `json:"not_replaced,omitempty"`
 }
 
 // IsStalled reports whether every running reassignment is blocked, in which case SecondsLeft is meaningless.
 func (s Status) IsStalled() bool {
 	return len(s.Running) > 0 && !slices.ContainsFunc(s.Running, func(m MoveStatus) bool { return m.Waits == "" })
+}
+
+// HasEstimate reports whether SecondsLeft applies: there is data to copy, and only move.bytes.per.second holds it up.
+func (s Status) HasEstimate() bool {
+	return s.BytesLeft > 0 && !s.Unthrottled && !slices.ContainsFunc(s.Running, func(m MoveStatus) bool { return m.Waits != "" })
 }
 
 // BrokerStatus describes a broker's current state and load, and its load after the plan has been carried out.
@@ -165,8 +174,17 @@ func (p *Plan) Status() Status {
 	for _, h := range l.hosts {
 		s.BytesLeft += h.incoming
 		s.SecondsLeft = max(s.SecondsLeft, h.incoming/max(1, l.in.Settings.MoveRate))
+		if b := l.in.Image.Broker(h.id); h.state == hostAway && b.Fenced && h.replicas > 0 && MayBeCutOff(l.in.Image, b) {
+			s.NotReplaced = append(s.NotReplaced, h.id)
+		}
 	}
+	s.Unthrottled = slices.ContainsFunc(p.Running, Move.isUnthrottled) || slices.ContainsFunc(p.Moves, Move.isUnthrottled)
 	return s
+}
+
+// isUnthrottled reports whether the move copies data without the limit of move.bytes.per.second.
+func (m Move) isUnthrottled() bool {
+	return m.Bytes > 0 && (m.Cause == meta.NotPlanned || len(m.Partition.ISR) < m.Partition.MinISR)
 }
 
 // whyBlocking explains why a balance waits for the broker.

@@ -285,6 +285,7 @@ type flow struct {
 	appends, refused, reads, unread atomic.Int64
 	replicated, cut                 atomic.Int64
 	recentIn, recentOut             atomic.Int64 // bytes since the last Totals.TakeTraffic
+	recentFollowerOut               atomic.Int64 // bytes served as a follower since then, which recentOut leaves out
 	recentRecords                   atomic.Int64 // records appended since then
 }
 

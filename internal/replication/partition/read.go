@@ -228,7 +228,7 @@ func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult)
 			rng = p.log.PassEmpty(rng, r.From, bound, r.MaxBytes, r.MinOne)
 		}
 		p.flow.out.Add(rng.Length)
-		p.outward.totals.read(p, rng.Length)
+		p.outward.totals.read(p, rng.Length, result.Offsets.Following)
 	}
 	switch {
 	case err == nil:

@@ -121,7 +121,7 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 			result.Range.Length += int64(part.Len())
 		}
 		p.flow.out.Add(result.Range.Length)
-		p.outward.totals.read(p, result.Range.Length)
+		p.outward.totals.read(p, result.Range.Length, result.Offsets.Following)
 	case got.End >= result.Offsets.LocalStart:
 		return p.passEvictedEmpty(r, result)
 	default:

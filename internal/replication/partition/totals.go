@@ -14,19 +14,28 @@ type Totals struct {
 
 	mu sync.Mutex
 	// active lists the partitions with traffic since the last TakeTraffic. A partition is listed once for each
-	// direction.
+	// counter.
 	active []*Partition
 }
 
-// TakeTraffic calls `add` with the bytes that were appended to and read from each partition since the last call, and
-// with the number of appended records. It does not visit idle partitions, and may report a partition in two parts.
-func (t *Totals) TakeTraffic(add func(id kafka.TopicIDPartition, in, out, records int64)) {
+// Traffic is what was appended to a replica, and what consumers have read from it.
+type Traffic struct {
+	RecordsIn, BytesIn, BytesOut int64
+	// FollowerOut is the part of BytesOut that the replica has served as a follower.
+	FollowerOut int64
+}
+
+// TakeTraffic calls `add` with each partition's traffic since the last call. It does not visit idle partitions, and
+// may report a partition in several parts.
+func (t *Totals) TakeTraffic(add func(kafka.TopicIDPartition, Traffic)) {
 	t.mu.Lock()
 	active := t.active
 	t.active = nil
 	t.mu.Unlock()
 	for _, p := range active {
-		add(p.ID(), p.flow.recentIn.Swap(0), p.flow.recentOut.Swap(0), p.flow.recentRecords.Swap(0))
+		asFollower := p.flow.recentFollowerOut.Swap(0)
+		add(p.ID(), Traffic{BytesIn: p.flow.recentIn.Swap(0), BytesOut: p.flow.recentOut.Swap(0) + asFollower,
+			FollowerOut: asFollower, RecordsIn: p.flow.recentRecords.Swap(0)})
 	}
 }
 
@@ -39,10 +48,14 @@ func (t *Totals) appended(p *Partition, records, bytes int64) {
 	}
 }
 
-func (t *Totals) read(p *Partition, bytes int64) {
+func (t *Totals) read(p *Partition, bytes int64, asFollower bool) {
 	if t != nil && bytes > 0 {
 		t.BytesOut.Add(bytes)
-		t.addRecent(p, &p.flow.recentOut, bytes)
+		counter := &p.flow.recentOut
+		if asFollower {
+			counter = &p.flow.recentFollowerOut
+		}
+		t.addRecent(p, counter, bytes)
 	}
 }
 

@@ -68,6 +68,9 @@ func groupConnections(list []Connection, by []string) []report.ConnectionGroup {
 		if c.Idle >= idleAfter {
 			g.Idle++
 		}
+		if report.IsBroker(c.User) {
+			g.FromBrokers++
+		}
 		groups[key] = g
 	}
 	sorted := slices.AppendSeq([]report.ConnectionGroup{}, maps.Values(groups))

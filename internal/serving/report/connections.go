@@ -1,6 +1,10 @@
 package report
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+)
 
 // ConnectionKeys returns the properties by which connections can be grouped.
 func ConnectionKeys() []string { return []string{"client", "user", "address"} }
@@ -25,7 +29,17 @@ type ConnectionGroup struct {
 	Address     string          `json:"address"`
 	Connections int             `json:"connections"`
 	Idle        int             `json:"idle_connections"` // Idle counts the connections without a request in the last minute.
+	// FromBrokers counts the connections that other brokers have opened. Older brokers do not report it.
+	FromBrokers int `json:"broker_connections,omitempty"`
 	// BytesIn and BytesOut count what the broker has received and sent on these connections since they were opened.
 	BytesIn  int64 `json:"bytes_in"`
 	BytesOut int64 `json:"bytes_out"`
 }
+
+// HasOnlyBrokers reports whether all connections of the group come from other brokers.
+func (g ConnectionGroup) HasOnlyBrokers() bool {
+	return g.FromBrokers == g.Connections || IsBroker(g.User)
+}
+
+// IsBroker reports whether a connection's user is another broker of the cluster.
+func IsBroker(user kafka.Principal) bool { return strings.HasPrefix(string(user), "Broker:") }
