@@ -14,7 +14,7 @@ func TestFloor_RefusesNewTopicsAndListsOldOnes(t *testing.T) {
 	t.Parallel()
 	at, _, _ := keepingBroker(t)
 	at("cluster config set topic.floor.acks.policy=upgrade").want(t, 1, "set topic.floor.acks.policy=upgrade acks.policy=upgrade`")
-	at("cluster config set topic.floor.replication.factor=3 topic.floor.durability=fsync").want(t, 0)
+	at("cluster config set topic.floor.replication.factor=3 topic.floor.durability=fsync").want(t, 0, "use the defaults will be refused")
 	at("topic create new --dry-run").want(t, 1, "POLICY_VIOLATION", "replication factor 1 is below topic.floor.replication.factor=3")
 	at("topic alter orders --set durability=page-cache").want(t, 1, "POLICY_VIOLATION")
 	at("produce orders").want(t, 0)

@@ -130,6 +130,20 @@ func (f Floor) Weakening(before, after Protection) string {
 	return strings.Join(list, ", and ")
 }
 
+// MayLeaveDefaultsBelowFloor reports whether a change of this broker setting is accepted even if the defaults for topics
+// are then below the floor.
+func MayLeaveDefaultsBelowFloor(name string) bool {
+	return IsFloorKey(name) || name == "default.replication.factor"
+}
+
+// DefaultsWarning returns a warning if the defaults for topics are below the floor, and "" otherwise.
+func (f Floor) DefaultsWarning(defaults Protection) string {
+	if shortfall := f.Shortfall(defaults); shortfall != "" {
+		return "new topics that use the defaults will be refused, because " + shortfall + ": raise the default, or lower the floor"
+	}
+	return ""
+}
+
 // FloorAdvice follows the text of Floor.Weakening in a refusal.
 const FloorAdvice = "choose a value that meets the floor, or ask an operator to lower the floor"
 

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +27,8 @@ func warnOfIgnored(a *app, changes []kadm.AlterConfig) {
 }
 
 // warnOfOutranked warns about brokers on which a cluster-wide config change has no effect, because a per-broker
-// value overrides it. `kafka-reassign-partitions.sh --throttle` leaves such values behind.
+// value overrides it. `kafka-reassign-partitions.sh --throttle` leaves such values behind. It also calls
+// warnOfDefaultsBelowFloor with the settings that it has read.
 func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []kadm.AlterConfig) {
 	ctx, cancel := context.WithTimeout(ctx, 2*ops.DoorAnswerMax) // A frozen broker would never respond.
 	defer cancel()
@@ -36,6 +39,7 @@ func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []ka
 	}
 	// The error is ignored: brokers that did not respond are named in a warning below.
 	all, _ := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
+	warnOfDefaultsBelowFloor(a, all, changes)
 	var silent []int32
 	owners := map[string][]int32{}
 	for _, b := range brokers.NodeIDs() {
@@ -57,5 +61,35 @@ func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []ka
 	}
 	if len(silent) > 0 {
 		a.Talk("warning: broker(s) %s did not say whether they have a value of their own, which would win", topics.IDs(silent))
+	}
+}
+
+// warnOfDefaultsBelowFloor warns if the changes leave a broker's defaults for topics below the floor. The changes are
+// applied to the brokers' settings first, because those do not have them in a dry run.
+func warnOfDefaultsBelowFloor(a *app, brokers kadm.ResourceConfigs, changes []kadm.AlterConfig) {
+	if !slices.ContainsFunc(changes, func(c kadm.AlterConfig) bool { return config.MayLeaveDefaultsBelowFloor(c.Name) }) {
+		return
+	}
+	for _, b := range brokers {
+		values := map[string]string{}
+		for _, c := range b.Configs {
+			if c.Key != config.MinISRKey || c.Source != kmsg.ConfigSourceDefaultConfig { // Its default follows the replication factor.
+				values[c.Key] = c.MaybeValue()
+			}
+		}
+		for _, c := range changes {
+			if delete(values, c.Name); c.Op != kadm.DeleteConfig {
+				values[c.Name] = *c.Value
+			}
+		}
+		factor, _ := strconv.Atoi(values["default.replication.factor"]) // A value that is not known counts as 0.
+		minISR, _ := strconv.Atoi(values[config.MinISRKey])
+		defaults := config.Topic{MinISR: minISR, MinISRBounded: true}.Protection(factor)
+		defaults.Fsync = values[config.DurabilityKey] != config.DurabilityPageCache.String()
+		defaults.Acks = config.AcksLevelOf(values[config.AcksPolicyKey])
+		if warning := config.FloorOf(values).DefaultsWarning(defaults); factor > 0 && warning != "" {
+			a.Talk("warning: %s", warning)
+			return
+		}
 	}
 }

@@ -52,7 +52,7 @@ func (d *decision) warnOf(r ResourceChange) string {
 		return d.unfinished
 	}
 	if r.Resource.Type != meta.ResourceTopic {
-		return warnOfOneBroker(r)
+		return joinWarnings(warnOfOneBroker(r), d.defaultsFloorWarning(r))
 	}
 	t := d.image.TopicByName(r.Resource.Name)
 	for _, c := range r.Changes {

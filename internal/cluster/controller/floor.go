@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"holdfast/internal/cluster/meta"
@@ -150,6 +151,21 @@ func (d *decision) checkDefaultsFloor(r meta.Resource, before, after map[string]
 		}
 	}
 	return nil
+}
+
+// defaultsFloorWarning returns a warning if a change of the floor or of default.replication.factor leaves the defaults
+// for topics below the floor. No topic gets weaker by that, so the change is not refused.
+func (d *decision) defaultsFloorWarning(r ResourceChange) string {
+	if !slices.ContainsFunc(r.Changes, func(c ConfigChange) bool { return config.MayLeaveDefaultsBelowFloor(c.Key) }) {
+		return ""
+	}
+	cluster := d.configAfter(meta.ClusterResource())
+	b := d.settingsOf(cluster, nil)
+	if !r.Resource.IsCluster() {
+		b = d.in.Config.InForce(cluster, d.configAfter(r.Resource))
+	}
+	defaults, _ := b.TopicInForce(nil) // An invalid stored value counts as the value that brokers use in its place.
+	return config.FloorOf(cluster).DefaultsWarning(defaults.Protection(b.EffectiveReplicationFactor(len(d.image.Hosts()))))
 }
 
 // joinWarnings joins the warnings that are not empty.

@@ -233,3 +233,15 @@ func TestFloor_NoSequenceOfCommandsGetsBelowIt(t *testing.T) {
 		t.Errorf("only %d states of topics were checked", checked)
 	}
 }
+
+func TestFloor_WarnsOfDefaultsBelowIt(t *testing.T) {
+	for line, warns := range map[string]bool{
+		"default.replication.factor=2": true, "default.replication.factor=3": false, "topic.floor.replication.factor=4": true,
+		"topic.floor.min.insync.replicas=3": true, "topic.floor.acks.policy=reject": true, usualFloor: false,
+	} {
+		code, text := flooredWorld(t).outcome(alterWith(meta.ClusterResource(), line))
+		if code != kafka.ErrNone || strings.Contains(text, "will be refused") != warns {
+			t.Errorf("%s: %s: %q", line, code, text)
+		}
+	}
+}
