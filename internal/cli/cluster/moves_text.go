@@ -192,7 +192,8 @@ func policyLines(s reassignment.Status) (lines []string) {
 		lines = append(lines, "The replicas of broker "+idsText(s.NotReplaced)+" are not replaced while several brokers are down. "+
 			"Decommission those that are gone for good.")
 	default:
-		lines = append(lines, fmt.Sprintf("The replicas of a broker that is down for %s are replaced (%s), if another broker can take them.",
+		lines = append(lines, fmt.Sprintf(
+			"The replicas of a broker that is down for %s are replaced (%s), if another broker can take them.",
 			after, config.ReplaceAfterKey))
 	}
 	if len(s.Retired) > 0 {
