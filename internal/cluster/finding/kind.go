@@ -25,7 +25,8 @@ type Kind struct {
 	// Alert names the rule in deploy/prometheus/alerts.yml that covers a broker's finding. Without one, the rule
 	// HoldfastFinding does.
 	Alert string
-	// Cause is the default of Finding.Cause, which version 0.4 reads in place of the code. A new kind needs none.
+	// Cause is the default of Finding.Cause, which version 0.4 reads in place of the code. A new kind needs one only if
+	// it has the severity NotReady, and other brokers must not rely on this one; see healthcheck.AvailabilityOf.
 	Cause string
 }
 

@@ -41,8 +41,8 @@ var kindEffects = map[*finding.Kind]kindEffect{
 func AvailabilityOf(checks []finding.Finding) (worst Availability) {
 	for _, c := range checks {
 		e, known := kindEffects[c.Kind]
-		if !known && c.Severity == finding.NotReady &&
-			c.Cause != "" { // A newer broker reports a failure whose cause this version does not know.
+		// A newer broker may report a failure whose cause this version does not know.
+		if !known && c.Severity == finding.NotReady && c.Cause != "" {
 			e.availability = Joining
 		}
 		worst = max(worst, e.availability)

@@ -177,6 +177,9 @@ type topicLoss struct {
 func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
 	u, err := Unread{Group: group}, r.Err
 	readsAll := slices.Contains(t.named, group) && err == nil
+	if !readsAll && len(r.Committed[t.topic]) == 0 {
+		return u, err // Otherwise the cost would be the number of all groups times that of all deleted partitions.
+	}
 	for p, l := range t.partitions {
 		c, committed := r.Committed.Lookup(t.topic, p)
 		if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
