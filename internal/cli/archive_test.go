@@ -393,6 +393,8 @@ func TestArchive_WhileABrokerIsDown(t *testing.T) {
 	a.run("topic create single -p 1 -r 1").want(t, 0)
 	a.produce("orders", numbered(0, 10)).want(t, 0)
 	a.produce("single", numbered(0, 10)).want(t, 0)
+	// With a schema, the broker lists the registry's topic beside each topic of a restore point.
+	schemaAt(t, a.Addresses[0])(`"string"`, "register other-value - --type avro").want(t, 0)
 	a.archive("init").want(t, 0)
 	point := a.point()
 	topics, err := a.Admin.ListTopics(t.Context(), "single")

@@ -39,23 +39,24 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 	}
 	restore := commandHere(a, "archive restore").With("--topic", t.Topic, "--as", t.Topic+"-restored")
 	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.Show, Topics: []string{t.Topic}})
+	saved := answer.Topic(t.Topic)
 	switch {
 	case answer.Error != nil && answer.Error.Cause == archivecall.Refused:
 		return "The archive: " + display.Clean(answer.Error.Text) + "."
-	case err != nil || answer.Point == nil || len(answer.Topics) != 1:
+	case err != nil || answer.Point == nil || saved == nil:
 		// The restore points that are made after the recovery lack the lost records, so the command must exclude them.
 		restore = restore.With("--time", now.UTC().Format("2006-01-02T15:04:05.000Z"))
 		return fmt.Sprintf("The archive may have these records. This shows what it has, and brings them back as another topic:\n  %s",
 			allowingIncomplete(restore, outline.Lacking > 0))
 	}
-	has := answer.Topics[0].Partition(kafka.PartitionIndex(partition))
+	has := saved.Partition(kafka.PartitionIndex(partition))
 	point := fmt.Sprintf("Restore point %s of %s", display.Clean(answer.Point.Point),
 		time.UnixMilli(int64(answer.Point.Began)).UTC().Format(time.RFC3339))
-	if kadm.TopicID(answer.Topics[0].ID) != t.ID || has.From == has.To {
+	if kadm.TopicID(saved.ID) != t.ID || has.From == has.To {
 		return point + " has no record of this partition."
 	}
 	return fmt.Sprintf("%s has offsets %d to %d of this partition. This brings them back as another topic:\n  %s",
-		point, has.From, has.To-1, allowingIncomplete(restore.With("--point", answer.Point.Point), answer.Topics[0].IsIncomplete()))
+		point, has.From, has.To-1, allowingIncomplete(restore.With("--point", answer.Point.Point), saved.IsIncomplete()))
 }
 
 // allowingIncomplete adds --allow-incomplete to a restore command if its restore point is incomplete. Every point

@@ -19,7 +19,7 @@ const (
 	// and, if an archive is selected, Archive, Points, Earlier and Conflict.
 	List Kind = "list"
 	// Show describes one restore point. It uses Choice and Topics (empty for all). The reply has Archive, Point,
-	// Topics, Groups and Skipped.
+	// Topics, Groups and Skipped. Its Topics also include the schema registry's topic, so use Reply.Topic to find one.
 	Show Kind = "show"
 	// Verify reads a restore point for a few seconds. It uses Choice with Point set, Topics and Position. The reply
 	// has Verified.
@@ -259,6 +259,16 @@ type Reply struct {
 	Compared   []SampleResult     `json:"compared,omitzero"`
 	Offsets    []PartitionOffsets `json:"marks,omitzero"`
 	Groups     []archive.Group    `json:"groups,omitzero"`
+}
+
+// Topic returns the topic with the given name from the reply to a Show call that named it, or nil if there is none.
+func (r Reply) Topic(name string) *archive.Topic {
+	for i := range r.Topics {
+		if r.Topics[i].Name == name {
+			return &r.Topics[i]
+		}
+	}
+	return nil
 }
 
 // PointInfo describes one restore point in a listing. If Error is set, the header contains only the point's id.

@@ -40,10 +40,11 @@ func (s Source) fetchBackup(ctx context.Context, t topic) (backup, error) {
 	if err != nil {
 		return b, err
 	}
-	if shown.Point == nil || len(shown.Topics) != 1 || shown.Topics[0].ID != call.Choice.TopicID {
+	saved := shown.Topic(t.name)
+	if shown.Point == nil || saved == nil || saved.ID != call.Choice.TopicID {
 		return b, errors.New("the broker has shown another topic")
 	}
-	b.point, b.partitions, b.proof = shown.Point, shown.Topics[0].Partitions, shown.Health
+	b.point, b.partitions, b.proof = shown.Point, saved.Partitions, shown.Health
 	return b, nil
 }
 
