@@ -34,6 +34,9 @@ var brokerLoginTable = perListener([]Key{
 	{Name: GroupsClaimKey, Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The claim of a token that lists the user's groups, for ACLs such as Group:payments. Dots lead into nested objects, " +
 			"as in realm_access.roles. If this is not set, or a token has no complete list, every DENY for a group applies to the user."},
+	{Name: GroupsOptionalKey, Type: Bool, Default: "false", Importance: Medium,
+		Doc: "Whether a token without the groups claim means that the user is in no group, as with Keycloak. Every DENY for a group " +
+			"still applies to a token that says that its list is incomplete."},
 	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Most: tokenSkewMax, Importance: Low,
 		Doc: "How far the clocks of this broker and of the issuer may be apart."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low,
@@ -45,6 +48,9 @@ var brokerLoginTable = perListener([]Key{
 
 // GroupsClaimKey is the setting that names the claim with a user's groups.
 const GroupsClaimKey = "sasl.oauthbearer.groups.claim.name"
+
+// GroupsOptionalKey is the setting by which a token without the groups claim means no groups.
+const GroupsOptionalKey = "sasl.oauthbearer.groups.claim.optional"
 
 const plainWithoutTLSKey = "sasl.plain.without.encryption"
 

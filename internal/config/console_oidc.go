@@ -18,6 +18,8 @@ const (
 	OIDCScopesKey     = "admin.console.oidc.scopes"
 	OIDCParametersKey = "admin.console.oidc.parameters"
 	OIDCListenerKey   = "admin.console.oidc.listener"
+	OIDCIDTokenKey    = "admin.console.oidc.use.id.token"
+	OIDCClaimsKey     = "admin.console.oidc.required.claims"
 )
 
 var consoleOIDCTable = []Key{
@@ -31,12 +33,18 @@ var consoleOIDCTable = []Key{
 			"restart."},
 	{Name: OIDCScopesKey, Type: List, Default: "openid,profile,email,offline_access", Importance: Low,
 		Doc: "The scopes that the console requests at a login, besides openid. Most providers issue a refresh token only for " +
-			"offline_access."},
+			"offline_access. While this is not set, the console leaves out the scopes that the provider does not offer."},
 	{Name: OIDCParametersKey, Type: List, Importance: Low,
 		Doc: "More parameters for the console's authorization request, as NAME=VALUE separated by commas, such as audience=kafka."},
 	{Name: OIDCListenerKey, Type: String, Importance: Low,
-		Doc: "The listener whose OAUTHBEARER settings check the access tokens of console users. Empty selects the first listener " +
+		Doc: "The listener whose OAUTHBEARER settings check the tokens of console users. Empty selects the first listener " +
 			"with OAUTHBEARER."},
+	{Name: OIDCIDTokenKey, Type: Bool, Default: "false", Importance: Medium,
+		Doc: "Whether the console takes the user and the groups from the ID token of its own login, for providers whose access " +
+			"tokens brokers cannot verify. It does not change which tokens the listeners and the schema registry accept."},
+	{Name: OIDCClaimsKey, Type: List, Importance: Medium,
+		Doc: "The claims that an ID token must have, as NAME=VALUE separated by commas, such as hd=example.com. Repeat a name to " +
+			"accept any of several values. It needs " + OIDCIDTokenKey + "."},
 }
 
 // ConsoleOIDC holds the settings for single sign-on in the console.
@@ -46,8 +54,14 @@ type ConsoleOIDC struct {
 	SecretFile string
 	Scopes     []string   // Scopes includes "openid".
 	Parameters url.Values // Parameters are added to the authorization request.
-	Listener   string     // Listener names the listener that checks the access tokens.
+	Listener   string     // Listener names the listener that checks the tokens.
 	Tokens     Tokens     // Tokens holds that listener's settings, which name the provider and its CAs.
+	// HasDefaultScopes is true if the operator has not chosen the Scopes.
+	HasDefaultScopes bool
+	// UsesIDToken is true if the user and the groups come from the ID token instead of the access token.
+	UsesIDToken bool
+	// RequiredClaims maps each claim that the ID token must have to its accepted values.
+	RequiredClaims map[string][]string
 }
 
 // String returns only the client id, so that the secret is never printed.
@@ -83,6 +97,8 @@ func (b *Broker) fillConsoleOIDC(v map[string]Value) []*ValueError {
 			o.Scopes = append(o.Scopes, scope)
 		}
 	}
+	_, hasScopes := b.layers.static[OIDCScopesKey]
+	o.HasDefaultScopes, o.UsesIDToken = !hasScopes, v[OIDCIDTokenKey].Bool
 	for _, pair := range v[OIDCParametersKey].List {
 		name, value, found := strings.Cut(pair, "=")
 		switch {
@@ -98,11 +114,43 @@ func (b *Broker) fillConsoleOIDC(v map[string]Value) []*ValueError {
 	if refused := b.chooseOIDCListener(o, v[OIDCListenerKey].Text); refused != nil {
 		return []*ValueError{refused}
 	}
+	if refused := o.requireClaims(v[OIDCClaimsKey]); refused != nil {
+		return []*ValueError{refused}
+	}
 	b.ConsoleOIDC = o
 	return nil
 }
 
-// chooseOIDCListener fills in the listener that checks the console's access tokens. `wanted` is the configured
+// requireClaims fills in RequiredClaims. UsesIDToken and Tokens must have been filled in.
+func (o *ConsoleOIDC) requireClaims(v Value) *ValueError {
+	refuse := func(cause string) *ValueError {
+		return &ValueError{Key: OIDCClaimsKey, Value: clip(v.Text), Cause: cause}
+	}
+	switch {
+	case !o.UsesIDToken && len(v.List) > 0:
+		return refuse("the claims would not be checked, because the console uses access tokens; set " + OIDCIDTokenKey +
+			"=true, or remove this setting")
+	case o.UsesIDToken && len(v.List) == 0 && isGoogle(o.Tokens.Issuer):
+		return refuse("the issuer is Google, so every Google account could log in to the console; require your organization's " +
+			"domain, as in hd=example.com")
+	}
+	o.RequiredClaims = map[string][]string{}
+	for _, pair := range v.List {
+		name, value, _ := strings.Cut(pair, "=")
+		if name, value = strings.TrimSpace(name), strings.TrimSpace(value); name == "" || value == "" {
+			return refuse("expected NAME=VALUE separated by commas, such as hd=example.com,hd=example.org")
+		}
+		o.RequiredClaims[name] = append(o.RequiredClaims[name], value)
+	}
+	return nil
+}
+
+func isGoogle(issuer string) bool {
+	u, err := url.Parse(issuer)
+	return err == nil && strings.EqualFold(u.Hostname(), "accounts.google.com")
+}
+
+// chooseOIDCListener fills in the listener that checks the console's tokens. `wanted` is the configured
 // name, or empty for the first listener with OAUTHBEARER.
 func (b *Broker) chooseOIDCListener(o *ConsoleOIDC, wanted string) *ValueError {
 	at := slices.IndexFunc(b.Listeners, func(l Listener) bool {

@@ -39,6 +39,23 @@ func TestConsoleOIDC_Settings(t *testing.T) {
 	}
 }
 
+const (
+	useIDToken   = "admin.console.oidc.use.id.token=true"
+	googleIssuer = "sasl.oauthbearer.expected.issuer=https://accounts.google.com"
+)
+
+func TestConsoleOIDC_IDToken(t *testing.T) {
+	b, _ := load(t, withOIDC(googleIssuer, useIDToken, "admin.console.oidc.required.claims=hd=example.com, hd=example.org"))
+	if o := b.ConsoleOIDC; !o.UsesIDToken || !o.HasDefaultScopes || fmt.Sprint(o.RequiredClaims) != "map[hd:[example.com example.org]]" {
+		t.Errorf("got %t %t %v", o.UsesIDToken, o.HasDefaultScopes, o.RequiredClaims)
+	}
+	// With access tokens, Google needs no required claim.
+	b, _ = load(t, withOIDC(googleIssuer, "admin.console.oidc.scopes=openid,profile,email,offline_access"))
+	if o := b.ConsoleOIDC; o.UsesIDToken || o.HasDefaultScopes {
+		t.Errorf("got %t %t", o.UsesIDToken, o.HasDefaultScopes)
+	}
+}
+
 func TestConsoleOIDC_Refusals(t *testing.T) {
 	const oidc = "admin.console.oidc."
 	for lines, want := range map[string]string{
@@ -46,6 +63,9 @@ func TestConsoleOIDC_Refusals(t *testing.T) {
 		oidc + "listener=c":                                                   "no listener of that name",
 		oidc + "client.id= " + oidc + "client.secret=s":                       "no client id",
 		oidc + "client.secret=s " + oidc + "client.secret.file=/s":            "remove one of them",
+		oidc + "required.claims=hd=example.com":                               "would not be checked",
+		useIDToken + " " + oidc + "required.claims=hd=":                       "NAME=VALUE",
+		useIDToken + " " + googleIssuer:                                       "every Google account",
 		oidc + "parameters=audience":                                          "NAME=VALUE",
 		oidc + "parameters=a=1,a=2":                                           "each name once",
 		oidc + "parameters=state=1":                                           "controls this parameter",

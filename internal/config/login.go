@@ -34,6 +34,8 @@ type Tokens struct {
 	GroupsClaim string // GroupsClaim is empty if the listener reads no groups from tokens.
 	Skew        time.Duration
 	Refresh     time.Duration
+	// GroupsOptional is true if a token without the claim GroupsClaim means that the user is in no group.
+	GroupsOptional bool
 	// Truststore holds the CAs for verifying the server of the JSON Web Key Set. The zero value selects the
 	// system's CAs.
 	Truststore Truststore
@@ -167,7 +169,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Issuer:    value(m, "sasl.oauthbearer.expected.issuer").Text, UserClaim: value(m, "sasl.oauthbearer.sub.claim.name").Text,
 				Skew:    time.Duration(min(max(value(m, "sasl.oauthbearer.clock.skew.seconds").Int, 0), tokenSkewMax)) * time.Second,
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
-			login.Tokens.GroupsClaim = value(m, GroupsClaimKey).Text
+			login.Tokens.GroupsClaim, login.Tokens.GroupsOptional = value(m, GroupsClaimKey).Text, value(m, GroupsOptionalKey).Bool
 			login.Tokens.Truststore = l.issuerTruststore(on)
 			// Default to the largest message size, because a token may list thousands of groups.
 			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") {

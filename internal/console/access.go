@@ -78,6 +78,7 @@ func (c *Console) checkAccess(next http.Handler) http.Handler {
 type visitor struct {
 	user    kafka.Principal   // user is empty if the visitor must log in first.
 	groups  access.UserGroups // groups holds the groups from the token of the visitor's session.
+	name    string            // name is the display name from that token.
 	session bool              // session is true if the visitor logged in with a password, single sign-on or a login link.
 }
 

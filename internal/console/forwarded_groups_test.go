@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -106,6 +107,31 @@ func TestUserGroups_AreForwarded(t *testing.T) {
 					t.Errorf("groups %.30q at broker %d: topics %v, %v; registry %s, %v", groups, broker, topics.Names(), err, answer.Body,
 						callErr)
 				}
+			}
+		}
+	})
+}
+
+// Whichever broker deletes a topic for a console user records the display name beside the unchanged principal.
+func TestDisplayName_IsRecordedWithADeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host, stop := startEnforcing(t)
+		defer stop()
+		for broker := 1; broker <= 3 && !t.Failed(); broker++ {
+			at, user := fmt.Sprintf("broker%d:9092", broker), admin.User{Principal: "User:root", DisplayName: "Ann (Payments)"}
+			cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return host.Dial(ctx, at, user, netip.MustParseAddrPort("192.0.2.7:1"))
+			}))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, createErr := kadm.NewClient(cl).CreateTopic(t.Context(), 1, 3, nil, "t")
+			_, deleteErr := kadm.NewClient(cl).DeleteTopic(t.Context(), "t")
+			time.Sleep(time.Second)
+			kept, err := ops.Deletions(t.Context(), &ops.Conn{Client: cl})
+			cl.Close()
+			if all := kept.Topics; len(all) != broker || all[broker-1].By != user.Principal || all[broker-1].ByName != user.DisplayName {
+				t.Errorf("broker %d: %+v, %v", broker, all, errors.Join(createErr, deleteErr, err))
 			}
 		}
 	})

@@ -47,6 +47,7 @@ type layout struct {
 	Cluster     string
 	Version     string
 	User        string // User is empty for an anonymous visitor.
+	DisplayName string // DisplayName is the readable name in the visitor's token, if any.
 	UserGroups  string // UserGroups describes the groups in the visitor's token. It is empty for a visitor in no group.
 	Here        string
 	LogIn, Quit bool // LogIn and Quit are true if the page offers logging in or logging out, respectively.
@@ -86,7 +87,7 @@ func (r *Request) Render(p Page) error {
 	l.LogIn = !r.visitor.session && r.console.offersLogin(r.entry)
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {
-		l.User = strings.TrimPrefix(string(r.User), "User:")
+		l.User, l.DisplayName = strings.TrimPrefix(string(r.User), "User:"), r.visitor.name
 	}
 	if r.state != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
 		l.Notice = r.takeNotice()

@@ -98,7 +98,8 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	if err := r.ParseForm(); err != nil { // Without this check, a truncated form would be treated as a form with empty fields.
 		return failure.Usagef("the request cannot be read: %v", err)
 	}
-	if r.state, err = r.console.users.acquire(admin.User{Principal: r.User, Groups: r.visitor.groups}, addressOf(r.Request)); err != nil {
+	user := admin.User{Principal: r.User, DisplayName: r.visitor.name, Groups: r.visitor.groups}
+	if r.state, err = r.console.users.acquire(user, addressOf(r.Request)); err != nil {
 		return err
 	}
 	defer r.console.users.release(r.state)

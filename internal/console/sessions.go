@@ -103,7 +103,7 @@ func (s *sessions) visitor(ctx context.Context, token string) (visitor, error) {
 	if err != nil {
 		return visitor{}, err
 	}
-	return visitor{user: who.Principal, groups: who.Groups, session: true}, nil
+	return visitor{user: who.Principal, groups: who.Groups, name: who.DisplayName, session: true}, nil
 }
 
 // user returns the principal of the token's session, or "" if there is no such session. It does not check an access

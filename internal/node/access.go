@@ -34,5 +34,7 @@ func (n *Node) accessStatus() report.AccessStatus {
 		s.GroupUses = append(s.GroupUses, report.GroupUse{Principal: u.Principal, Group: u.Group, Host: u.Host,
 			Operation: u.Operation.String(), Resource: u.Resource.String(), Name: u.Name})
 	}
+	users, isCut := n.api.UsersWithIncompleteGroups(n.server.UsersWithIncompleteGroups())
+	s.IncompleteGroups = &report.IncompleteGroups{Users: users, IsCut: isCut}
 	return s
 }

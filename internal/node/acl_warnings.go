@@ -6,7 +6,9 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // ineffectiveACLs returns warnings about ACLs that have no effect, because the operator who created them probably
@@ -55,4 +57,14 @@ func unreadGroups(image *meta.Image, c *config.Broker) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%d are for groups of users, but no listener accepts tokens (OAUTHBEARER), which name the groups", n)}
+}
+
+// incompleteGroupsWarning names the users who were refused for an incomplete list of groups, or returns "" if there are none.
+func incompleteGroupsWarning(refused []access.TokenUser) string {
+	const usersShown = 10
+	if len(refused) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("a DENY for a group has refused users whose tokens have no complete list of groups: %s. If your provider omits "+
+		"the claim for a user in no group, set %s=true", shell.Visible(access.UsersText(refused, usersShown)), config.GroupsOptionalKey)
 }

@@ -125,7 +125,7 @@ func (h consoleHost) LogInWithToken(ctx context.Context, from, token string) (lo
 	if !h.n.built.Load() {
 		return login.Identity{}, errors.New("the broker is starting or stopping")
 	}
-	return h.n.api.CheckConsoleToken(ctx, h.n.o.Config.ConsoleOIDC.Listener, from, token)
+	return h.n.api.CheckConsoleToken(ctx, h.n.o.Config.ConsoleOIDC, from, token)
 }
 
 // Certified implements admin.Host. A certificate that only the admin listener trusts allows reading metrics, but
@@ -153,7 +153,7 @@ func sameCertMapping(l config.Listener, own *config.TLS) bool {
 
 // Dial implements admin.Host. It connects only to members of the cluster.
 func (h consoleHost) Dial(_ context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
-	n, guest := h.n, api.ConsoleUser{Principal: who.Principal, Groups: who.Groups, From: from}
+	n, guest := h.n, api.ConsoleUser{Principal: who.Principal, DisplayName: who.DisplayName, Groups: who.Groups, From: from}
 	// A dial error makes the console's Kafka client try another broker.
 	failed := func(err error) error { return &net.OpError{Op: "dial", Net: "tcp", Err: err} }
 	if !n.ready.Load() {
@@ -166,7 +166,7 @@ func (h consoleHost) Dial(_ context.Context, address string, who admin.User, fro
 		go n.server.ServeConsoleUser(far, n.o.Config.InterBrokerListener, guest)
 		return near, nil
 	}
-	nc, err := n.peers.Tunnel(member, guest.Message(), string(guest.Groups))
+	nc, err := n.peers.Tunnel(member, guest.Message(), string(guest.Groups), guest.DisplayName)
 	if err != nil {
 		return nil, failed(err)
 	}

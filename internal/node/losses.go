@@ -34,7 +34,8 @@ func lossLedger(image *meta.Image) report.LossLedger {
 }
 
 func statementOf(s meta.Attribution) report.Statement {
-	return report.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: s.By, Reason: s.Reason}
+	by, name := meta.SplitDisplayName(s.By)
+	return report.Statement{Time: time.UnixMilli(int64(s.At)).UTC(), Principal: by, DisplayName: name, Reason: s.Reason}
 }
 
 // lossChecks returns health checks for the data losses that no operator has accepted, both those in the loss ledger

@@ -45,7 +45,8 @@ func (g schemaAuth) logIn(ctx context.Context, v schemaapi.HTTPCaller) (schema.C
 	case err != nil:
 		return schema.Caller{}, schema.Errorf(schema.NoLogin, "%v", err)
 	}
-	return schema.Caller{Principal: who.Principal, Groups: string(who.Groups), From: v.From, Listener: schemaapi.ListenerName}, nil
+	return schema.Caller{Principal: who.Principal, DisplayName: who.DisplayName, Groups: string(who.Groups), From: v.From,
+		Listener: schemaapi.ListenerName}, nil
 }
 
 // authenticate returns the identity of a schema registry request. It ignores credentials of a kind that no

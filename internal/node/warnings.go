@@ -58,6 +58,7 @@ func (n *Node) warnings() (list []finding.Finding) {
 	for _, reason := range append(ineffectiveACLs(image, n.broker.Settings().Access.Mode), unreadGroups(image, n.o.Config)...) {
 		take(finding.IneffectiveACLs.New(reason))
 	}
+	take(finding.IncompleteUserGroups.New(incompleteGroupsWarning(n.api.RefusedForIncompleteGroups())))
 	take(finding.ListenersDiffer.New(missingListeners(image, n.dir.Identity().NodeID)))
 	producers := n.broker.ProducerMemory()
 	memory := finding.ProducerMemory.New(n.producerMemoryWarning(producers))

@@ -25,6 +25,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
 
@@ -254,7 +255,8 @@ func printIncidents(a *app, entries []report.Incident) error {
 			if wide {
 				where = rangesText(x, len(x.Ranges))
 			}
-			row := []any{x.Number, x.Time.Format(time.RFC3339), x.Cause, stateOfIncident(x), cmp.Or(string(x.Principal), "-"), x.Partitions,
+			by := cmp.Or(access.UserText(x.Principal, x.DisplayName), "-")
+			row := []any{x.Number, x.Time.Format(time.RFC3339), x.Cause, stateOfIncident(x), by, x.Partitions,
 				where, cmp.Or(x.Reason, "-"), acceptanceText(x.Accepted)}
 			grid = append(grid, row[:len(header)])
 		}

@@ -67,9 +67,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 				return err
 			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
-				if slices.ContainsFunc(rules, accessadmin.DeniesGroup) {
-					a.Talk("%s", accessadmin.GroupDenyWarning)
-				}
+				a.warnOfGroupDeny(ctx, rules)
 				if o.dryRun {
 					return a.printACLs(accessadmin.ACLRows(rules, "would-create"))
 				}
@@ -78,6 +76,16 @@ func (a *App) aclCreateCommand() *cobra.Command {
 		})}
 	a.aclRuleFlags(cmd, &o)
 	return cmd
+}
+
+// warnOfGroupDeny names the users whom new ACLs would refuse because their tokens have no complete list of groups.
+func (a *App) warnOfGroupDeny(ctx context.Context, added []access.Rule) {
+	read := func(ctx context.Context) (accessadmin.AccessReport, error) {
+		return a.accessReport(ctx, kadm.NewClient(a.Client))
+	}
+	if warning := accessadmin.GroupDenyWarning(ctx, a.Client, added, read); warning != "" {
+		a.Talk("%s", warning)
+	}
 }
 
 // CreateACLs creates the ACLs and prints the result for each.

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/security/access"
 )
 
 const userApplyLong = `The file looks like this:
@@ -93,6 +93,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 		a.Talk("nothing was changed")
 		return err
 	}
+	a.warnOfGroups(ctx, p.changes)
 	notes := slices.Concat(w.notes, p.notes())
 	if w.rules > 0 {
 		if mode := cluster.laxMode(ctx); mode != "" {
@@ -116,6 +117,22 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 	return printErr
 }
 
+// warnOfGroups warns of the DENY ACLs and the quotas that the changes set for groups of users.
+func (a *App) warnOfGroups(ctx context.Context, changes []*change) {
+	var added []access.Rule
+	warned := map[*subject]bool{}
+	for _, c := range changes {
+		switch {
+		case c.stage == addDeny || c.stage == addAllow:
+			added = append(added, c.rule)
+		case c.stage == setQuota && !warned[c.of]:
+			warned[c.of] = true
+			a.warnOfGroupQuota(entityOf(c.of.entity))
+		}
+	}
+	a.warnOfGroupDeny(ctx, added)
+}
+
 // stopText tells the user how to continue after a change has failed.
 func stopText(err error, changes []*change) string {
 	revokedAccess := func(c *change) bool { return c.done && (c.stage == addDeny || c.stage == removeAllow) }
@@ -127,9 +144,6 @@ func stopText(err error, changes []*change) string {
 }
 
 func (p *planner) notes() (list []string) {
-	if slices.ContainsFunc(p.changes, func(c *change) bool { return c.stage == addDeny && accessadmin.DeniesGroup(c.rule) }) {
-		list = append(list, accessadmin.GroupDenyWarning)
-	}
 	if p.unchecked > 0 && p.o.setPasswords {
 		list = append(list, fmt.Sprintf("%d user(s) keep their password, because no Secret has one for them", p.unchecked))
 	} else if p.unchecked > 0 {

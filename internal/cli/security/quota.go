@@ -110,11 +110,18 @@ func (a *App) quotaSetCommand() *cobra.Command {
 				}
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
 			}
+			a.warnOfGroupQuota(e)
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterQuota(ctx, adm, e, ops) })
 		})}
 	who.flags(a, cmd)
 	a.ClientFlags(cmd)
 	return cmd
+}
+
+func (a *App) warnOfGroupQuota(e kadm.ClientQuotaEntity) {
+	if warning := accessadmin.GroupQuotaWarning(e); warning != "" {
+		a.Talk("warning: %s", warning)
+	}
 }
 
 func (a *App) alterQuota(ctx context.Context, adm *kadm.Client, e kadm.ClientQuotaEntity, ops []kadm.AlterClientQuotaOp) error {
@@ -216,6 +223,7 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	}
 	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
 	for _, q := range all {
+		a.warnOfGroupQuota(q.Entity)
 		row := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}, Throttled: throttled.By(q)}
 		for _, c := range q.Entity {
 			row.Entity[c.Type] = c.Name

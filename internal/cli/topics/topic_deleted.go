@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // deletedTopics holds the deleted topics that can be undeleted, the oldest first. If the cluster keeps no deleted
@@ -167,7 +168,7 @@ func listDeleted(ctx context.Context, a *App, names []string) error {
 		for _, t := range list {
 			row := []any{t.Topic, t.Partitions, keptSizeText(t.Bytes, t.ID, tiered), timeText(t.DeletedAt), timeText(t.KeptUntil), t.ID}
 			if wide {
-				row = append(row, display.Dash(string(t.By)), t.Reused)
+				row = append(row, display.Dash(access.UserText(t.By, t.ByName)), t.Reused)
 			}
 			grid = append(grid, row)
 		}

@@ -26,9 +26,29 @@ func WithID(name string, id kafka.TopicID) string { return name + idSeparator + 
 // Deletion records when and by whom a topic was deleted, and until when it can be undeleted.
 type Deletion struct {
 	At, Until kafka.Timestamp
-	By        kafka.Principal
+	By        kafka.Principal // By may include a display name; see SplitDisplayName.
 	// Reused is true if another topic has used the name since the deletion.
 	Reused bool
+}
+
+// displayNameStart separates a principal from a display name. Its no-break space distinguishes it from a parenthesis in
+// a principal.
+const displayNameStart = "\u00a0("
+
+// JoinDisplayName returns the value to record for the user who deletes a topic. The display name shares the principal's
+// field, so that older brokers can store and show it. A name that would not fit into the loss ledger is left out.
+func JoinDisplayName(user kafka.Principal, name string) kafka.Principal {
+	text := strings.ReplaceAll(string(user), displayNameStart, " (")
+	if joined := text + displayNameStart + name + ")"; name != "" && len(joined) <= principalMax {
+		text = joined
+	}
+	return kafka.Principal(text)
+}
+
+// SplitDisplayName returns the principal and the display name, if any, in Deletion.By or Attribution.By.
+func SplitDisplayName(by kafka.Principal) (kafka.Principal, string) {
+	user, name, _ := strings.Cut(string(by), displayNameStart)
+	return kafka.Principal(user), strings.TrimSuffix(name, ")")
 }
 
 // Lifecycle is a topic's state from deletion and undeletion. It is the zero value for most topics.

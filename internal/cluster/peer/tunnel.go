@@ -11,11 +11,11 @@ import (
 )
 
 // Tunnel opens an authenticated connection to a broker, encrypted like any other broker connection, and switches it
-// to the identity of the console user named in the message `guest`, who is in the given groups. The caller uses the
-// connection as that client and must close it.
+// to the identity of the console user named in the message `guest`, with the given groups and display name. The caller
+// uses the connection as that client and must close it.
 // Tunnel returns ErrUnsupportedVersion for a broker of an older version.
-func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte, groups string) (net.Conn, error) {
-	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest, groups) })
+func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte, groups, displayName string) (net.Conn, error) {
+	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest, groups, displayName) })
 }
 
 // DialPush opens a dedicated, authenticated connection on which the follower has agreed to receive records that
@@ -59,10 +59,10 @@ func (p *Peers) dialDedicated(ctx context.Context, broker kafka.BrokerID, agree 
 	return c.stream, nil
 }
 
-func (c *connection) handOver(guest []byte, groups string) error {
+func (c *connection) handOver(guest []byte, groups, displayName string) error {
 	const version = 2 // the first version with tagged fields
 	q, answer := wire.NewSASLAuthenticateRequest(), wire.NewSASLAuthenticateResponse()
-	q.SASLAuthBytes, q.ConsoleGroups = guest, groups
+	q.SASLAuthBytes, q.ConsoleGroups, q.ConsoleName = guest, groups, displayName
 	if err := c.askAt(wire.KeySASLAuthenticate, version, &q, &answer); err != nil {
 		return err
 	}

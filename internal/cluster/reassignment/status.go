@@ -365,6 +365,7 @@ type DeletedTopic struct {
 	DeletedAt  kafka.Timestamp `json:"deleted_ms"`
 	KeptUntil  kafka.Timestamp `json:"kept_until_ms"`
 	By         kafka.Principal `json:"deleted_by,omitempty"`
+	ByName     string          `json:"deleted_by_name,omitempty"` // ByName is the display name in that user's token.
 	// Reused is true if another topic has had the same name since the deletion.
 	Reused bool `json:"name_reused"`
 	// Partial is true if the topic began as a copy of another topic and is not known to be complete.
@@ -392,8 +393,9 @@ func DescribeDeletions(in Input, all bool) Deletions {
 	}
 	for _, t := range in.Image.DeletedTopics() {
 		d := t.Deleted
+		by, name := meta.SplitDisplayName(d.By)
 		out.Topics = append(out.Topics, DeletedTopic{Topic: t.PlainName(), ID: t.ID.String(), Partitions: len(t.Partitions),
-			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: d.By, Reused: d.Reused, Partial: t.Mirror.IsPartial()})
+			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: by, ByName: name, Reused: d.Reused, Partial: t.Mirror.IsPartial()})
 	}
 	return out
 }

@@ -33,7 +33,7 @@ type Options struct {
 	Settings *config.ConsoleOIDC
 	Env      env.Env
 	Log      *slog.Logger
-	// CheckToken checks an access token as the listener in Settings would. `from` is the browser's address.
+	// CheckToken checks the token that identifies a user, by login.TokenRules.ForConsole. `from` is the browser's address.
 	CheckToken func(ctx context.Context, from, token string) (login.Identity, error)
 }
 
@@ -79,7 +79,7 @@ func (c *Client) Begin(ctx context.Context, redirectURI, next string) (Login, er
 	for name := range c.o.Settings.Parameters {
 		options = append(options, oauth2.SetAuthURLParam(name, c.o.Settings.Parameters.Get(name)))
 	}
-	request := oauth2.Config{ClientID: c.o.Settings.ClientID, Endpoint: p.Endpoint(), RedirectURL: redirectURI, Scopes: c.o.Settings.Scopes}
+	request := oauth2.Config{ClientID: c.o.Settings.ClientID, Endpoint: p.Endpoint(), RedirectURL: redirectURI, Scopes: p.scopes}
 	state := c.derive("state", t.Seed)
 	return Login{URL: request.AuthCodeURL(state, options...), State: state, Ticket: c.seal(t)}, nil
 }
@@ -133,21 +133,21 @@ func (c *Client) redeem(ctx context.Context, t ticket, response url.Values, from
 	if err := c.checkIDToken(ctx, tokens, c.derive("nonce", t.Seed)); err != nil {
 		return nil, err
 	}
-	who, err := c.checkAccessToken(ctx, from, tokens.AccessToken)
+	who, err := c.identify(ctx, from, tokens)
 	if err != nil {
 		return nil, err
 	}
 	if tokens.RefreshToken == "" {
-		c.warn("the identity provider issues no refresh token, so a console session ends when its access token expires; "+refreshAdvice,
+		c.warn("the identity provider issues no refresh token, so a console session ends when its token expires; "+refreshAdvice,
 			"principal", who.Principal, "expires", who.Expires)
 	}
-	return c.newSession(who, tokens.RefreshToken, from), nil
+	return c.newSession(who, tokens, from), nil
 }
 
 // checkIDToken verifies that the provider has issued the ID token for the console, and for the login with this
 // nonce.
 func (c *Client) checkIDToken(ctx context.Context, tokens *oauth2.Token, nonce string) error {
-	raw, _ := tokens.Extra("id_token").(string)
+	raw := idTokenOf(tokens)
 	if raw == "" {
 		return errors.New("the identity provider sent no ID token. Register the console as an OpenID Connect client, " +
 			"and allow it the scope openid")
@@ -168,11 +168,22 @@ func (c *Client) checkIDToken(ctx context.Context, tokens *oauth2.Token, nonce s
 	return nil
 }
 
-// checkAccessToken returns the identity that the listener finds in an access token.
-func (c *Client) checkAccessToken(ctx context.Context, from, token string) (login.Identity, error) {
+func idTokenOf(tokens *oauth2.Token) string {
+	raw, _ := tokens.Extra("id_token").(string)
+	return raw
+}
+
+// identify returns the identity that the broker finds in the access token, or in the ID token if the settings say so.
+func (c *Client) identify(ctx context.Context, from string, tokens *oauth2.Token) (login.Identity, error) {
+	token, explain := tokens.AccessToken, explainAccessToken
+	if c.o.Settings.UsesIDToken {
+		if token, explain = idTokenOf(tokens), explainRefusedIDToken; token == "" {
+			return login.Identity{}, errNoNewIDToken
+		}
+	}
 	who, err := c.o.CheckToken(ctx, from, token)
 	if err != nil {
-		return login.Identity{}, explainAccessToken(c.o.Settings, token, err)
+		return login.Identity{}, explain(c.o.Settings, token, err)
 	}
 	return who, nil
 }

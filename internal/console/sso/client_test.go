@@ -52,12 +52,13 @@ func newFixture(t *testing.T, serve func(http.Handler) *httptest.Server) *fixtur
 	keys, err := login.ParseKeys(f.provider.Keys())
 	must(t, err)
 	tokens := config.Tokens{Issuer: f.provider.URL, Audiences: []string{ssotest.Audience}, UserClaim: "sub", Skew: 30 * time.Second}
-	rules := login.TokenRules{Issuer: tokens.Issuer, Audiences: tokens.Audiences, UserClaim: tokens.UserClaim, Skew: tokens.Skew}
 	ground := env.NewReal()
 	ground.Clock = f.clock
 	f.Client = New(t.Context(), Options{Env: ground, Log: slog.New(slog.DiscardHandler),
 		Settings: &config.ConsoleOIDC{ClientID: ssotest.ClientID, Secret: ssotest.Secret, Scopes: []string{"openid"}, Tokens: tokens},
 		CheckToken: func(_ context.Context, _, token string) (login.Identity, error) {
+			listener := login.ListenerRules(f.o.Settings.Tokens)
+			rules := listener.ForConsole(f.o.Settings)
 			if f.lacksKey.Load() {
 				return rules.Validate(token, login.KeySet{}, f.clock.Now())
 			}

@@ -1,9 +1,9 @@
 // Package sso is the console's client of an OpenID Connect provider. It logs users in with the authorization code
-// flow and PKCE, and renews their access tokens. Package console owns the routes, the cookies and the table of
+// flow and PKCE, and renews their tokens. Package console owns the routes, the cookies and the table of
 // sessions.
 //
-// The ID token only proves that the provider's response belongs to this login. The principal and the groups come
-// from the access token, which a Kafka listener's rules check (decisions/0068).
+// The ID token proves that the provider's response belongs to this login. The principal and the groups come from the
+// access token or, if the settings say so, from the ID token. The broker checks that token (decisions/0068).
 //
 // # Invariants
 //

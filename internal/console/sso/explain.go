@@ -20,12 +20,14 @@ import (
 )
 
 const (
-	refreshAdvice = "allow refresh tokens for the console's client at the provider, and keep offline_access in " + config.OIDCScopesKey
-	clockAdvice   = "Check the clocks of the broker and of the provider"
+	refreshAdvice = "allow refresh tokens for the console's client at the provider, and name offline_access in " + config.OIDCScopesKey +
+		" or, for Google, set " + config.OIDCParametersKey + "=access_type=offline,prompt=consent"
+	clockAdvice = "Check the clocks of the broker and of the provider"
 	// audienceAdvice says how to get an access token for the brokers. Providers differ in how a client asks for one.
 	audienceAdvice = "Make the provider issue the token for the brokers: add an audience mapper in Keycloak, add the scope of the " +
 		"brokers' API to " + config.OIDCScopesKey + " for Entra ID, use a custom authorization server in Okta, or set " +
-		config.OIDCParametersKey + "=audience=NAME for Auth0"
+		config.OIDCParametersKey + "=audience=NAME for Auth0. If the provider cannot do that, set " + config.OIDCIDTokenKey + "=true"
+	keyAdvice = "If the provider has just changed its keys, try again in a minute. Otherwise check sasl.oauthbearer.jwks.endpoint.url"
 )
 
 var (
@@ -37,6 +39,8 @@ var (
 	errReplayed       = errors.New("the identity provider's response was already used. Log in again")
 	errNoRefreshToken = errors.New("your session has ended, because its token has expired and the identity provider issued no " +
 		"refresh token. Log in again. For longer sessions, " + refreshAdvice)
+	errNoNewIDToken = errors.New("the identity provider sent no new ID token. Log in again. For longer sessions, raise the " +
+		"lifetime of ID tokens at the provider")
 )
 
 // refusedError is an error response of the provider (RFC 6749, sections 4.1.2.1 and 5.2).
@@ -139,11 +143,27 @@ func explainAccessToken(settings *config.ConsoleOIDC, token string, err error) e
 		advice = fmt.Sprintf("The token's issuer is %q, but sasl.oauthbearer.expected.issuer is %q. For Entra ID, set "+
 			"requestedAccessTokenVersion to 2 in the manifest of the brokers' API", clip(issuer), rules.Issuer)
 	case errors.Is(err, login.ErrUnknownKey):
-		advice = "If the provider has just changed its keys, try again in a minute. Otherwise check sasl.oauthbearer.jwks.endpoint.url"
+		advice = keyAdvice
 	case user == "":
 		advice = "Add that claim to the access token at the provider, or change sasl.oauthbearer.sub.claim.name"
 	}
 	return fmt.Errorf("listener %s refuses the access token: %w. %s", settings.Listener, err, advice)
+}
+
+// explainRefusedIDToken is like explainAccessToken, for an ID token that identifies the user.
+func explainRefusedIDToken(settings *config.ConsoleOIDC, token string, err error) error {
+	advice := "Check " + config.OIDCClientIDKey + ", and the settings sasl.oauthbearer.* of listener " + settings.Listener
+	switch {
+	case errors.Is(err, login.ErrRequiredClaim):
+		advice = "Log in with your organization's account, or ask an administrator to check " + config.OIDCClaimsKey
+	case errors.Is(err, login.ErrUnverifiedEmail):
+		advice = "Verify your address at the provider, or ask an administrator to change sasl.oauthbearer.sub.claim.name"
+	case errors.Is(err, login.ErrUnknownKey):
+		advice = keyAdvice
+	case unverifiedClaims(token)[settings.Tokens.UserClaim] == nil:
+		advice = "Add the user's claim to the ID token at the provider, or change sasl.oauthbearer.sub.claim.name"
+	}
+	return fmt.Errorf("the console refuses the ID token: %w. %s", err, advice)
 }
 
 // unverifiedClaims returns the claims of a signed JWT, or nil for any other token.

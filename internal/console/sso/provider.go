@@ -37,6 +37,7 @@ type provider struct {
 	// authStyle is how the provider expects a client secret. Package oauth2 could find the style by trying both, but
 	// would then send a refused code or refresh token twice.
 	authStyle oauth2.AuthStyle
+	scopes    []string // scopes are the scopes to request at a login.
 }
 
 // discovery is one attempt to read the provider's metadata. The other fields are valid after `done` is closed.
@@ -95,6 +96,7 @@ func (c *Client) readMetadata() (*provider, error) {
 	var metadata struct {
 		Keys        string   `json:"jwks_uri"`
 		AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+		Scopes      any      `json:"scopes_supported"` // A malformed list must not prevent logins.
 	}
 	if err := found.Claims(&metadata); err != nil {
 		return nil, explainDiscovery(issuer, err)
@@ -105,7 +107,7 @@ func (c *Client) readMetadata() (*provider, error) {
 				"name its authorization_endpoint, token_endpoint and jwks_uri with its public https address", clip(endpoint))
 		}
 	}
-	p := &provider{Provider: found, authStyle: oauth2.AuthStyleInHeader}
+	p := &provider{Provider: found, authStyle: oauth2.AuthStyleInHeader, scopes: c.loginScopes(metadata.Scopes)}
 	if slices.Contains(metadata.AuthMethods, "client_secret_post") && !slices.Contains(metadata.AuthMethods, "client_secret_basic") {
 		p.authStyle = oauth2.AuthStyleInParams
 	}

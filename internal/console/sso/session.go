@@ -1,12 +1,15 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"sync"
 	"time"
+
+	"golang.org/x/oauth2"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -30,6 +33,10 @@ const (
 type Session struct {
 	c    *Client
 	from string // from is the browser's address at the login, for the audit log.
+	// subject, nonce and displayName come from the ID token of the login.
+	subject, nonce, displayName string
+	// scopes is the parameter "scope" of a renewal. Only the renewal in progress uses the field.
+	scopes string
 
 	mu           sync.Mutex
 	who          login.Identity
@@ -45,8 +52,21 @@ type renewal struct {
 	done  chan struct{}
 }
 
-func (c *Client) newSession(who login.Identity, refreshToken, from string) *Session {
-	return &Session{c: c, from: from, who: who, refreshToken: refreshToken, renewAt: c.renewalTime(who)}
+// newSession returns the session for a login whose tokens have been verified.
+func (c *Client) newSession(who login.Identity, tokens *oauth2.Token, from string) *Session {
+	claims := unverifiedClaims(idTokenOf(tokens))
+	s := &Session{c: c, from: from, refreshToken: tokens.RefreshToken, scopes: c.grantedScopes(tokens),
+		displayName: login.DisplayNameOf(claims, who.Principal)}
+	s.subject, _ = claims["sub"].(string)
+	s.nonce, _ = claims["nonce"].(string)
+	s.acceptLocked(who)
+	return s
+}
+
+// acceptLocked stores the identity from a new token. Many providers put a name only into the ID token of the login.
+func (s *Session) acceptLocked(who login.Identity) {
+	who.DisplayName = cmp.Or(who.DisplayName, s.displayName)
+	s.who, s.renewAt = who, s.c.renewalTime(who)
 }
 
 // renewalTime returns when to renew a token that has just been received.
@@ -63,7 +83,7 @@ func (s *Session) Principal() kafka.Principal {
 	return s.who.Principal
 }
 
-// Identity returns the user's principal and current groups, and first renews the access token if that is due. The
+// Identity returns the user's principal and current groups, and first renews the token if that is due. The
 // error says why the session has ended, or is the error of ctx.
 func (s *Session) Identity(ctx context.Context) (login.Identity, error) {
 	now := s.c.o.Env.Clock
@@ -121,24 +141,55 @@ func (s *Session) renewLocked() *renewal {
 	return s.renewal
 }
 
-// renew gets a new access token from the provider, and stores the result.
+// renew gets new tokens from the provider, and stores the result.
 func (s *Session) renew(r *renewal, refreshToken string) {
 	defer close(r.done)
 	ctx, cancel := context.WithTimeout(s.c.ctx, renewalTimeout)
 	defer cancel()
 	var who login.Identity
-	tokens, err := s.c.requestTokens(ctx, url.Values{"grant_type": {"refresh_token"}, "refresh_token": {refreshToken}})
+	tokens, err := s.refresh(ctx, refreshToken)
 	_, isFinal := errors.AsType[*refusedError](err)
 	if err == nil {
 		// Keep the new refresh token even if the access token is refused, because the old one may be used up. If the
 		// response has no refresh token, package oauth2 fills in the old one.
 		refreshToken = tokens.RefreshToken
-		who, err = s.c.checkAccessToken(ctx, s.from, tokens.AccessToken)
-		isFinal = !errors.Is(err, login.ErrUnknownKey) // The listener may learn a new key with its next fetch.
+		who, err = s.identify(ctx, tokens)
+		// The listener may learn a new key with its next fetch. Without a new ID token, the old one counts until it expires.
+		isFinal = !errors.Is(err, login.ErrUnknownKey) && !errors.Is(err, errNoNewIDToken)
 	}
 	if err := s.store(who, refreshToken, err, isFinal); err != nil && s.c.ctx.Err() == nil {
-		s.c.warn("the access token of a console session was not renewed", "principal", s.Principal(), "error", err)
+		s.c.warn("the token of a console session was not renewed", "principal", s.Principal(), "error", err)
 	}
+}
+
+// refresh redeems the refresh token. It names the granted scopes, which Entra ID requires. If the provider refuses them,
+// the session goes on without naming any, which RFC 6749 defines as all granted scopes.
+func (s *Session) refresh(ctx context.Context, refreshToken string) (*oauth2.Token, error) {
+	grant := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {refreshToken}}
+	if s.scopes != "" {
+		grant.Set("scope", s.scopes)
+		tokens, err := s.c.requestTokens(ctx, grant)
+		if refused, ok := errors.AsType[*refusedError](err); !ok || refused.code != "invalid_scope" && refused.code != "invalid_request" {
+			return tokens, err
+		}
+		s.scopes = ""
+		grant.Del("scope")
+	}
+	return s.c.requestTokens(ctx, grant)
+}
+
+// identify returns the identity in renewed tokens. An ID token that identifies the user must have the subject of the
+// login, and either its nonce or none.
+func (s *Session) identify(ctx context.Context, tokens *oauth2.Token) (login.Identity, error) {
+	who, err := s.c.identify(ctx, s.from, tokens)
+	if err != nil || !s.c.o.Settings.UsesIDToken {
+		return who, err
+	}
+	claims := unverifiedClaims(idTokenOf(tokens)) // Client.identify has verified this token.
+	if nonce, _ := claims["nonce"].(string); claims["sub"] != s.subject || nonce != "" && !isEqual(nonce, s.nonce) {
+		return login.Identity{}, errors.New("the new ID token belongs to another login, because its sub or nonce has changed. Log in again")
+	}
+	return who, nil
 }
 
 // store records the result of a renewal, and returns the reason if the renewal has failed. `isFinal` says that
@@ -154,7 +205,7 @@ func (s *Session) store(who login.Identity, refreshToken string, err error, isFi
 	case !who.Expires.After(s.c.o.Env.Clock.Now()): // Without this case, Identity could renew such tokens forever.
 		err = errors.New("the new token has already expired. " + clockAdvice)
 	default:
-		s.who, s.renewAt = who, s.c.renewalTime(who)
+		s.acceptLocked(who)
 		return nil
 	}
 	s.renewAt = s.c.o.Env.Clock.Now().Add(retryPause)

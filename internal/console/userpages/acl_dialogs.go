@@ -1,6 +1,7 @@
 package userpages
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/url"
@@ -57,9 +58,6 @@ func aclPlanOf(r *console.Request, rules []access.Rule, deletes bool) aclPlan {
 		isOtherUser := strings.HasPrefix(string(rule.Principal), "User:") && rule.Principal != r.User && rule.Principal != access.Everybody
 		p.Denies = p.Denies || rule.Permission == access.Deny
 		p.MayLockOut = p.MayLockOut || !isOtherUser && deletes == (rule.Permission == access.Allow)
-	}
-	if !deletes && slices.ContainsFunc(rules, accessadmin.DeniesGroup) {
-		p.Warning = accessadmin.GroupDenyWarning
 	}
 	return p
 }
@@ -134,6 +132,8 @@ func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (d
 	}
 	shown := aclPlanOf(r, missing, false)
 	shown.Existing = len(rules) - len(missing)
+	shown.Warning = accessadmin.GroupDenyWarning(r.Context(), r.Conn.Client, missing,
+		func(ctx context.Context) (accessadmin.AccessReport, error) { return readAccessReport(ctx, r) })
 	return dialog.Proposal{Plan: shown, LossKinds: shown.ACLs.kinds(), IsBlocked: len(missing) == 0, Command: line,
 		Button: "Create the ACLs", Destructive: shown.Denies, Next: "/rules",
 		Notice: fmt.Sprintf("%d ACL(s) were created.", len(missing)),

@@ -61,19 +61,23 @@ func may(r *console.Request, op kadm.ACLOperation) bool {
 // report returns the access report, which says whether ACLs are enforced and which principals they would deny.
 func report(r *console.Request) (accessadmin.AccessReport, error) {
 	return console.Cached(r, "access report", cacheTTL, func(ctx context.Context) (accessadmin.AccessReport, error) {
-		m, err := r.Admin.BrokerMetadata(ctx) // Only the cluster id is used; the broker list may be minutes old.
-		if err == nil {
-			m.Brokers, err = r.Brokers()
-		}
-		if err != nil {
-			return accessadmin.AccessReport{}, err
-		}
-		endpoints, err := r.AdminEndpoints()
-		if err != nil {
-			return accessadmin.AccessReport{}, err
-		}
-		return accessadmin.Report(ctx, m, endpoints)
+		return readAccessReport(ctx, r)
 	})
+}
+
+func readAccessReport(ctx context.Context, r *console.Request) (accessadmin.AccessReport, error) {
+	m, err := r.Admin.BrokerMetadata(ctx) // Only the cluster id is used; the broker list may be minutes old.
+	if err == nil {
+		m.Brokers, err = r.Brokers()
+	}
+	if err != nil {
+		return accessadmin.AccessReport{}, err
+	}
+	endpoints, err := r.AdminEndpoints()
+	if err != nil {
+		return accessadmin.AccessReport{}, err
+	}
+	return accessadmin.Report(ctx, m, endpoints)
 }
 
 // aclMode is the data of the notice above the user and ACL lists, which says whether ACLs are enforced. The lists

@@ -25,6 +25,7 @@ type quotaPlan struct {
 	Entity, Quota string
 	From, To      string // From and To are the formatted limits. Each is empty if there is no quota.
 	IsDefault     bool
+	Warning       string // Warning is set if the quota is for a group of users.
 }
 
 // quotaQuery returns the URL query that selects the entity and the quota of a line of the list.
@@ -94,7 +95,7 @@ func (f quotaForm) propose(r *console.Request, change kadm.AlterClientQuotaOp, l
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
-	shown := quotaPlan{Entity: accessadmin.EntityText(e), Quota: change.Key}
+	shown := quotaPlan{Entity: accessadmin.EntityText(e), Quota: change.Key, Warning: accessadmin.GroupQuotaWarning(e)}
 	if at := slices.IndexFunc(values, func(v kadm.ClientQuotaValue) bool { return v.Key == change.Key }); at >= 0 {
 		shown.From = accessadmin.AmountText(change.Key, values[at].Value)
 	}

@@ -195,11 +195,3 @@ func MissingACLs(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]ac
 	}
 	return slices.DeleteFunc(slices.Clone(rules), func(r access.Rule) bool { return slices.Contains(there, r) }), nil
 }
-
-// GroupDenyWarning says whom a DENY ACL for a group refuses besides the group's members.
-const GroupDenyWarning = "A DENY for a group also refuses every user whose token has no complete list of groups."
-
-// DeniesGroup reports whether the rule is a DENY ACL for a group of users.
-func DeniesGroup(r access.Rule) bool {
-	return r.Permission == access.Deny && access.IsGroup(r.Principal)
-}

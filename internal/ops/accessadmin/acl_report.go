@@ -36,6 +36,8 @@ type AccessReport struct {
 	// uses that brokers had no room to record.
 	ThroughGroups     []GroupAccess `json:"through_groups,omitempty"`
 	ThroughGroupsLost int64         `json:"through_groups_lost,omitempty"`
+
+	incomplete incompleteGroups
 }
 
 // Failure returns the reason why the report cannot be relied on, or nil if the report is complete and consistent.
@@ -97,6 +99,7 @@ func Report(ctx context.Context, m kadm.Metadata, endpoints []ops.Door) (AccessR
 	r := joinAccess(all)
 	r.Unasked = unasked
 	r.ThroughGroups, r.ThroughGroupsLost = joinGroupAccess(all)
+	r.incomplete = joinIncompleteGroups(all)
 	return r, nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
 )
 
@@ -58,6 +59,17 @@ func EntityText(e kadm.ClientQuotaEntity) string {
 		}
 	}
 	return strings.Join(parts, " with ")
+}
+
+// GroupQuotaWarning returns a warning if the entity's user looks like a group of users, and "" otherwise.
+func GroupQuotaWarning(e kadm.ClientQuotaEntity) string {
+	for _, c := range e {
+		if c.Type == quota.TypeUser && c.Name != nil && strings.HasPrefix(*c.Name, access.GroupPrefix) {
+			return "A quota for " + display.Clean(*c.Name) + " limits nobody in that group, because quotas match only a user's own " +
+				"name. Set a quota for each member, or a default for all users."
+		}
+	}
+	return ""
 }
 
 // MatchOf converts a quota entity to the DescribeClientQuotas filter that matches it.

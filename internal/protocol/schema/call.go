@@ -26,6 +26,8 @@ type Call struct {
 // Caller identifies the client whose permissions apply to a schema registry request.
 type Caller struct {
 	Principal kafka.Principal `json:"principal,omitzero"`
+	// DisplayName is the readable name in the caller's token, for the audit log.
+	DisplayName string `json:"display_name,omitzero"`
 	// Groups holds the groups from the caller's token, as an access.UserGroups.
 	Groups   string `json:"groups,omitzero"`
 	From     string `json:"from,omitzero"` // From is the client's address as HOST:PORT.

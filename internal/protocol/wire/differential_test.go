@@ -91,6 +91,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeShareGroupOffsetsResponseGroup.Subscriptions":       {100, 0},
 
 	"SASLAuthenticateRequest.ConsoleGroups": {100, 0},
+	"SASLAuthenticateRequest.ConsoleName":   {101, 0},
 
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},

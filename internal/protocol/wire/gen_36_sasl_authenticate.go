@@ -11,6 +11,7 @@ import (
 type SASLAuthenticateRequest struct {
 	SASLAuthBytes []byte
 	ConsoleGroups string // tag 100
+	ConsoleName   string // tag 101
 }
 
 // NewSASLAuthenticateRequest returns the defaults.
@@ -59,6 +60,9 @@ func (v *SASLAuthenticateRequest) decode(r *bin.Reader, version int16, flex bool
 		case 100:
 			v.ConsoleGroups = r.String(flex)
 			r.CloseTag(rest)
+		case 101:
+			v.ConsoleName = r.String(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -75,11 +79,21 @@ func (v *SASLAuthenticateRequest) append(dst []byte, version int16, flex bool) [
 	if hasConsoleGroups {
 		n++
 	}
+	hasConsoleName := v.ConsoleName != ""
+	if hasConsoleName {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasConsoleGroups {
 		dst = append(dst, 100)
 		mark := len(dst)
 		dst = bin.AppendString(dst, v.ConsoleGroups, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasConsoleName {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.ConsoleName, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -22,6 +22,7 @@
 //	user_groups.go  the groups of a user, which come from a token
 //	decide_groups.go  ACLs for those groups, and which group led to a decision
 //	group_uses.go   a bounded log of the accesses that groups gave
+//	token_users.go  a bounded list of recent users with tokens, and how to print them
 //	subject.go      ACLs for subjects of the schema registry
 //	host.go         matching client addresses and networks
 //	unmatchable.go  ACLs that no request can match

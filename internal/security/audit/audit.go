@@ -18,6 +18,8 @@ type Log interface {
 // Caller identifies the client that caused an audit event. Unknown fields are empty.
 type Caller struct {
 	Principal kafka.Principal
+	// DisplayName is the readable name in the user's token.
+	DisplayName string
 	// Group is the group of users whose ACL allowed or denied the request, if the user's own ACLs did not.
 	Group    kafka.Principal
 	Host     string // the client's address, with or without a port

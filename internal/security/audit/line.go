@@ -36,26 +36,27 @@ const (
 // line is one JSON line of the audit log. With Time and Count unset, a line also serves as the key for counting
 // repeated events.
 type line struct {
-	Time      string `json:"time"`
-	Event     string `json:"event"`
-	Result    string `json:"result,omitempty"`
-	Principal string `json:"principal,omitempty"`
-	Group     string `json:"group,omitempty"`
-	Host      string `json:"host,omitempty"`
-	Listener  string `json:"listener,omitempty"`
-	ClientID  string `json:"client_id,omitempty"`
-	Operation string `json:"operation,omitempty"`
-	Resource  string `json:"resource,omitempty"`
-	Name      string `json:"name,omitempty"`
-	Mechanism string `json:"mechanism,omitempty"`
-	Reason    string `json:"reason,omitempty"`
-	Detail    string `json:"detail,omitempty"`
-	Count     int64  `json:"count,omitempty"` // Count is the number of occurrences since the previous line for the same event.
+	Time        string `json:"time"`
+	Event       string `json:"event"`
+	Result      string `json:"result,omitempty"`
+	Principal   string `json:"principal,omitempty"`
+	DisplayName string `json:"display_name,omitempty"`
+	Group       string `json:"group,omitempty"`
+	Host        string `json:"host,omitempty"`
+	Listener    string `json:"listener,omitempty"`
+	ClientID    string `json:"client_id,omitempty"`
+	Operation   string `json:"operation,omitempty"`
+	Resource    string `json:"resource,omitempty"`
+	Name        string `json:"name,omitempty"`
+	Mechanism   string `json:"mechanism,omitempty"`
+	Reason      string `json:"reason,omitempty"`
+	Detail      string `json:"detail,omitempty"`
+	Count       int64  `json:"count,omitempty"` // Count is the number of occurrences since the previous line for the same event.
 }
 
 func lineOf(event, result string, c Caller) line {
 	return line{Event: event, Result: result, Principal: clip(string(c.Principal)), Group: clip(string(c.Group)),
-		Host: clip(address(c.Host)), Listener: clip(c.Listener), ClientID: clipTo(clientMax, c.ClientID)}
+		Host: clip(address(c.Host)), Listener: clip(c.Listener), ClientID: clipTo(clientMax, c.ClientID), DisplayName: clip(c.DisplayName)}
 }
 
 // address strips the port from a client's address, because the port differs for each connection.

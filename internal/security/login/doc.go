@@ -13,4 +13,21 @@
 //  4. Passwords, keys and proofs are compared in constant time.
 //  5. Failed attempts are rate-limited per pair of client address and user, in bounded memory. A limit per user
 //     alone would let any client lock out other users.
+//
+// # File map
+//
+//	exchange.go          the Exchange interface, identities and refusals
+//	plain.go             PLAIN
+//	password_cache.go    the passwords that PLAIN has verified before
+//	scram.go             SCRAM
+//	scram_librdkafka.go  librdkafka's deviation from SCRAM
+//	static_users.go      SCRAM users from the broker's environment
+//	decoy.go             fake credentials for unknown users
+//	attempt_limiter.go   the rate limit for failed attempts
+//	bearer.go            OAUTHBEARER
+//	token.go             key sets, and the rules for tokens
+//	jwk_normalize.go     tolerance for deviations in the encoding of keys
+//	token_groups.go      the groups in a token
+//	display_name.go      the readable name in a token
+//	id_token.go          the rules for the console's ID tokens
 package login

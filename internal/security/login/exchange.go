@@ -21,6 +21,8 @@ type Exchange interface {
 // Identity describes an authenticated client.
 type Identity struct {
 	Principal kafka.Principal
+	// DisplayName is the readable name in the client's token, if any. Users can often edit it, so it must decide nothing.
+	DisplayName string
 	// Groups holds the groups from the client's token. A client without a token is in no group.
 	Groups access.UserGroups
 	// Expires is when the client's token expires. The zero time means no expiry.

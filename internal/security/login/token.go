@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
+
+	"holdfast/internal/config"
 )
 
 // keysMax is the maximum number of keys in a JSON Web Key Set.
@@ -57,7 +59,17 @@ type TokenRules struct {
 	UserClaim string // the claim that holds the user name
 	// GroupsClaim is the claim that holds the user's groups. If it is empty, the groups of every user are unknown.
 	GroupsClaim string
-	Skew        time.Duration
+	// GroupsOptional is true if a token without the claim GroupsClaim means that the user is in no group.
+	GroupsOptional bool
+	Skew           time.Duration
+
+	idToken *config.ConsoleOIDC // idToken is nil unless the rules are for the ID tokens of this console.
+}
+
+// ListenerRules returns the rules of a listener with the given settings.
+func ListenerRules(t config.Tokens) TokenRules {
+	return TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, GroupsClaim: t.GroupsClaim,
+		GroupsOptional: t.GroupsOptional, Skew: t.Skew}
 }
 
 // Validate verifies a token's signature and claims, and returns the identity in the token. Errors never quote the
@@ -87,26 +99,38 @@ func (r *TokenRules) Validate(token string, keys KeySet, now time.Time) (Identit
 	if name == "" || len(name) > userMax {
 		return Identity{}, fmt.Errorf("the token names no user in its claim %q", r.UserClaim)
 	}
-	return Identity{Principal: principalOf(name), Groups: groupsOf(all, r.GroupsClaim), Expires: standard.Expiry.Time().Add(r.Skew)}, nil
+	if r.idToken != nil {
+		if err := r.checkIDToken(all, name); err != nil {
+			return Identity{}, err
+		}
+	}
+	who := principalOf(name)
+	return Identity{Principal: who, DisplayName: DisplayNameOf(all, who), Groups: groupsOf(all, r.GroupsClaim, r.GroupsOptional),
+		Expires: standard.Expiry.Time().Add(r.Skew)}, nil
 }
 
 // AudiencesOf returns the audiences in a token's claims. Access tokens from Amazon Cognito have no "aud" claim, and
 // name their audience in "client_id".
-func AudiencesOf(claims map[string]any) (audiences []string) {
+func AudiencesOf(claims map[string]any) []string {
 	claim, has := claims["aud"]
 	if client, _ := claims["client_id"].(string); !has && client != "" {
 		return []string{client}
 	}
+	return stringsOf(claim)
+}
+
+// stringsOf returns the strings in a claim that is a string or an array.
+func stringsOf(claim any) (values []string) {
 	list, isList := claim.([]any)
 	if !isList {
 		list = []any{claim}
 	}
 	for _, item := range list {
 		if name, ok := item.(string); ok {
-			audiences = append(audiences, name)
+			values = append(values, name)
 		}
 	}
-	return audiences
+	return values
 }
 
 // verify checks the token's signature against the key set, and decodes the payload into `claims`. It returns

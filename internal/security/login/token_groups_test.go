@@ -49,3 +49,32 @@ func TestValidate_ReadsGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestValidate_OptionalGroupsClaim(t *testing.T) {
+	provider, now := newIssuer(t, "a"), time.Unix(1_800_000_000, 0)
+	keys := keySet(t, provider.public())
+	for _, c := range []struct {
+		claim, token string
+		incomplete   bool
+	}{
+		{"groups", `{}`, false},
+		{"realm_access.roles", `{}`, false},
+		{"realm_access.roles", `{"realm_access":{}}`, false},
+		{"realm_access.roles", `{"realm_access":["a"]}`, true},
+		{"", `{}`, true},
+		{"groups", `{"groups":null}`, true},
+		{"groups", `{"groups":7}`, true},
+		{"groups", `{"_claim_names":{"groups":"src1"}}`, true},
+		{"groups", `{"hasgroups":true}`, true},
+		{"roles", `{"hasgroups":true}`, true},
+	} {
+		claims := map[string]any{"aud": "kafka", "sub": "ann", "exp": now.Unix() + 60}
+		if err := json.Unmarshal([]byte(c.token), &claims); err != nil {
+			t.Fatal(err)
+		}
+		rules := login.TokenRules{Audiences: []string{"kafka"}, UserClaim: "sub", GroupsClaim: c.claim, GroupsOptional: true}
+		if who, err := rules.Validate(provider.sign(t, claims), keys, now); err != nil || who.Groups.IsIncomplete() != c.incomplete {
+			t.Errorf("%+v: %q, %v", c, who.Groups, err)
+		}
+	}
+}

@@ -51,7 +51,7 @@ type Host interface {
 	// LogIn checks the password of an HTTP client. The returned function `holds` reports at any later time whether
 	// that password is still valid for the user.
 	LogIn(ctx context.Context, v HTTPCaller) (who kafka.Principal, holds func() bool, err error)
-	// LogInWithToken checks an access token from single sign-on as a Kafka listener would. `from` is the browser's
+	// LogInWithToken checks the token that identifies a user of single sign-on. `from` is the browser's
 	// address. It must be called only if single sign-on is configured.
 	LogInWithToken(ctx context.Context, from, token string) (login.Identity, error)
 	// Certified returns the principal of a client certificate, or "" if no Kafka listener would authenticate a
@@ -62,10 +62,11 @@ type Host interface {
 	Dial(ctx context.Context, address string, who User, from netip.AddrPort) (net.Conn, error)
 }
 
-// User is a user of the console, with the groups from the user's token.
+// User is a user of the console, with the display name and the groups from the user's token.
 type User struct {
-	Principal kafka.Principal
-	Groups    access.UserGroups
+	Principal   kafka.Principal
+	DisplayName string
+	Groups      access.UserGroups
 }
 
 // Entry describes a broker to its console: the broker's identity, its state, and how users can authenticate.

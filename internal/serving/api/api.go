@@ -91,6 +91,7 @@ type Conn struct {
 	admission  authState
 	// userGroups is replaced at each re-authentication. Nil means no groups.
 	userGroups      atomic.Pointer[access.UserGroups]
+	displayName     atomic.Pointer[string]
 	lastGroupDenial atomic.Pointer[groupDenial]
 	// The reader's own: whether anything was asked, the handshake under way, and what
 	// seals the connection after it.
@@ -313,6 +314,7 @@ type API struct {
 	complaints refusallog.Limiter
 	watch      observedDenials // of what access rules would refuse
 	groupUses  groupUseLog
+	incomplete incompleteGroupsLog
 	producers  producerIDs
 	listening  followerContact
 	logins     *loginsvc.Logins

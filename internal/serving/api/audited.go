@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/login"
@@ -18,13 +19,24 @@ func (r *Request) caller() audit.Caller {
 }
 
 func (c *Conn) caller() audit.Caller {
-	return audit.Caller{Principal: c.Principal, Host: c.Host(), Listener: c.listenerLabel()}
+	return audit.Caller{Principal: c.Principal, DisplayName: c.DisplayName(), Host: c.Host(), Listener: c.listenerLabel()}
 }
+
+// DisplayName returns the readable name in the client's latest token, or "". Any goroutine may call it.
+func (c *Conn) DisplayName() string {
+	if name := c.displayName.Load(); name != nil {
+		return *name
+	}
+	return ""
+}
+
+// SetDisplayName replaces the name that is recorded beside the client's principal.
+func (c *Conn) SetDisplayName(name string) { c.displayName.Store(&name) }
 
 // failedLogin builds the audit event for a failed authentication.
 func failedLogin(by audit.Caller, mechanism string, refused *login.RefusedError) audit.FailedLogin {
 	if refused.User != "" {
-		by.Principal = kafka.Principal("User:" + refused.User)
+		by.Principal, by.DisplayName = kafka.Principal("User:"+refused.User), ""
 	}
 	return audit.FailedLogin{Caller: by, Mechanism: mechanism, Reason: refused.Why}
 }
@@ -36,7 +48,12 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 		return controller.Reply{}, err
 	}
 	before := a.administrator(r) // A change of ACLs may remove the ACL that allowed the change.
-	reply, err := a.submit(ctx, controller.WithPrincipal(command, r.Conn.Principal, a.o.Quorum.Image().FeatureLevel()))
+	by := r.Conn.Principal
+	switch command.(type) {
+	case controller.DeleteTopics, controller.PurgeTopics:
+		by = meta.JoinDisplayName(by, r.Conn.DisplayName())
+	}
+	reply, err := a.submit(ctx, controller.WithPrincipal(command, by, a.o.Quorum.Image().FeatureLevel()))
 	for _, change := range auditevents.ForCommand(command, &reply, codeOf(err)) {
 		if change.Caller = before; change.Kind != audit.Rules {
 			change.Caller = a.changeCaller(r, change)

@@ -33,6 +33,7 @@ func (a *API) admitsWithout(c *Conn, x *permission, name string, v access.Verdic
 	} else {
 		c.lastGroupDenial.Store(nil)
 	}
+	a.noteRefusal(c, v)
 	a.o.Audit.Refused(audit.Refusal{Caller: by, Operation: x.op.String(), Resource: x.resource.String(), Name: q.Name, Reason: v.Reason()})
 	return false
 }

@@ -34,12 +34,13 @@ func (c *Conn) listenerLabel() string {
 
 // ConsoleUser is a user of the web console, with the address of the user's browser.
 type ConsoleUser struct {
-	Principal kafka.Principal
-	Groups    access.UserGroups
-	From      netip.AddrPort
+	Principal   kafka.Principal
+	DisplayName string
+	Groups      access.UserGroups
+	From        netip.AddrPort
 }
 
-// Message encodes the console user, without the groups, as ADDRESS:PORT, a space, and the principal.
+// Message encodes the console user, without the display name and the groups, as ADDRESS:PORT, a space, and the principal.
 func (g ConsoleUser) Message() []byte { return []byte(g.From.String() + " " + string(g.Principal)) }
 
 // IsUser reports whether the address is valid and the principal is an ordinary user. A console connection must
@@ -66,7 +67,7 @@ func (d *Door) handOver(r *Request) *Reply {
 	if !ok {
 		return d.refuse(r, "a console speaks for somebody who is no user")
 	}
-	guest.Groups = access.UserGroups(strings.Clone(q.ConsoleGroups))
+	guest.Groups, guest.DisplayName = access.UserGroups(strings.Clone(q.ConsoleGroups)), strings.Clone(q.ConsoleName)
 	r.Conn.guest = &guest
 	out := wire.NewSASLAuthenticateResponse()
 	return respond(r, &out)

@@ -46,8 +46,9 @@
 //	authorize.go      the one place where authorisation is asked
 //	acl_cache.go      what a connection was allowed before
 //	user_groups.go    the groups in a client's token, and which group gave an access
+//	incomplete_groups.go  the users whose token has no complete list of groups
 //	audited.go        what the audit log hears of changes
-//	console_tokens.go the access tokens of the console's single sign-on
+//	console_tokens.go the tokens of the console's single sign-on
 //	console_users.go  users of the console: their passwords and connections
 //	admin_auth.go     who may read what the admin listener shows
 //	patience.go       writes that wait until their partition takes them

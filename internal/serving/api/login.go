@@ -170,6 +170,8 @@ func (a *API) stepLogin(r *Request, message []byte) (reply []byte, done bool, er
 	s.exchange, s.rawTokens = nil, false
 	s.until = sessionExpiry(a.o.Clock.Now(), a.login(c).Lifetimes[s.mechanism], who.Expires)
 	c.SetUserGroups(who.Groups)
+	c.SetDisplayName(who.DisplayName)
+	a.noteLogin(who, c.Host())
 	if !s.authenticated.Load() { // Set the principal only once, because other goroutines read it after authentication.
 		c.Principal = who.Principal
 		s.authenticated.Store(true)

@@ -30,7 +30,7 @@ func (a *API) callSchemas(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	conn, answer := r.Conn, a.o.Schemas.AnswerHere
 	if !isBroker(conn) {
 		call.By = schema.Caller{Principal: conn.Principal, Groups: string(conn.UserGroups()), From: conn.Client,
-			Listener: conn.listenerLabel()}
+			Listener: conn.listenerLabel(), DisplayName: conn.DisplayName()}
 		answer = a.o.Schemas.Answer
 	}
 	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
@@ -56,6 +56,7 @@ var schemaRows = [...]struct {
 func connOf(by schema.Caller) *Conn {
 	c := &Conn{Principal: by.Principal, Client: by.From, Listener: by.Listener, clearances: aclCache{closed: true}}
 	c.SetUserGroups(access.UserGroups(by.Groups))
+	c.SetDisplayName(by.DisplayName)
 	return c
 }
 
@@ -150,5 +151,6 @@ func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemaapi
 		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: by, Mechanism: kafka.OAuthBearer, Reason: err.Error()})
 		return login.Identity{}, errors.New("the token is not accepted; the broker's audit log says why")
 	}
+	a.noteLogin(who, c.Host())
 	return who, nil
 }

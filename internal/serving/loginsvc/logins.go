@@ -97,8 +97,17 @@ func (l *Logins) nonce() string {
 // ValidateToken verifies an OAUTHBEARER token and returns its identity. If the signing key is unknown, it refreshes
 // the keys and tries once more.
 func (l *Logins) ValidateToken(c Client, token string) (login.Identity, error) {
-	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
-	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, GroupsClaim: t.GroupsClaim, Skew: t.Skew}
+	return l.validate(c, login.ListenerRules(c.Settings().Tokens), token)
+}
+
+// ValidateConsoleToken is like ValidateToken, for a token that the console has received from the identity provider.
+func (l *Logins) ValidateConsoleToken(c Client, console *config.ConsoleOIDC, token string) (login.Identity, error) {
+	rules := login.ListenerRules(c.Settings().Tokens)
+	return l.validate(c, rules.ForConsole(console), token)
+}
+
+func (l *Logins) validate(c Client, rules login.TokenRules, token string) (login.Identity, error) {
+	keys := l.o.TokenKeys(c.Listener)
 	who, err := rules.Validate(token, keys.Current(), l.clock.Now())
 	if errors.Is(err, login.ErrUnknownKey) {
 		return rules.Validate(token, keys.Refetch(c.Gone), l.clock.Now())

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // AccessStatus is the response of GET /v1/access. It tells whether ACLs are enforced and, in observe mode, which
@@ -18,6 +19,15 @@ type AccessStatus struct {
 	// GroupUses lists accesses that clients had through ACLs for groups. GroupUsesLost counts those that did not fit.
 	GroupUses     []GroupUse `json:"group_uses,omitempty"`
 	GroupUsesLost int64      `json:"group_uses_lost,omitempty"`
+	// IncompleteGroups is nil in the response of an older broker.
+	IncompleteGroups *IncompleteGroups `json:"incomplete_groups,omitempty"`
+}
+
+// IncompleteGroups lists the users whose token has no complete list of groups, and who are connected to the broker or
+// have logged in there in the last hour.
+type IncompleteGroups struct {
+	Users []access.TokenUser `json:"users,omitempty"`
+	IsCut bool               `json:"cut,omitempty"` // IsCut is true if some users did not fit into the list.
 }
 
 // GroupUse is an access that a user had only through the ACL of a group. Operation and Resource use Kafka's names.

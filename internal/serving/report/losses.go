@@ -42,6 +42,8 @@ type Statement struct {
 	Time      time.Time       `json:"time"`
 	Principal kafka.Principal `json:"principal"` // Empty if no user requested the action, or if it was done offline.
 	Reason    string          `json:"reason"`
+	// DisplayName is the readable name in the token of a user who deleted a topic.
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 // IncidentRange is the offset range [From, To) of a partition. The value -1 means all partitions, or an unknown

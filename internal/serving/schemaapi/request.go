@@ -205,6 +205,6 @@ func (r *request) audit(c audit.Change, err error) {
 		return
 	}
 	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Group: r.grantingGroup, Host: r.By.From,
-		Listener: r.By.Listener}
+		Listener: r.By.Listener, DisplayName: r.By.DisplayName}
 	r.s.o.Audit.Changed(c)
 }

@@ -133,6 +133,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	if listener.guest.Principal != "" {
 		c.api.Principal, c.api.Console = listener.guest.Principal, true
 		c.api.SetUserGroups(listener.guest.Groups)
+		c.api.SetDisplayName(listener.guest.DisplayName)
 	}
 	if s.o.Appended != nil {
 		c.appended.Store(s.o.Appended())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/api"
 )
 
@@ -62,4 +63,14 @@ func (s *Server) CountConnections() (open int, byAddress map[string]int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.mu.conns), maps.Clone(s.mu.perIP)
+}
+
+// UsersWithIncompleteGroups returns the user of each open connection whose token has no complete list of groups.
+func (s *Server) UsersWithIncompleteGroups() (users []access.TokenUser) {
+	for _, c := range s.connections() {
+		if who, groups := c.identity.Load(), c.api.UserGroups(); who != nil && who.user != "" && groups.IsIncomplete() {
+			users = append(users, access.NewTokenUser(who.user, c.api.DisplayName(), c.api.Host(), groups))
+		}
+	}
+	return users
 }

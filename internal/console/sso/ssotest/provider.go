@@ -42,6 +42,8 @@ type Behavior struct {
 	Status int
 	// ForgesIDToken signs the ID token with a key that the provider does not publish.
 	ForgesIDToken bool
+	// RefusesScopes refuses every token request that names scopes.
+	RefusesScopes bool
 	// OnGrant, if not nil, is called with each request to the token endpoint before the provider answers.
 	OnGrant func(*http.Request)
 }
@@ -95,6 +97,9 @@ func (p *Provider) Keys() []byte {
 	return text
 }
 
+// Sign returns a token with the given claims, signed with the provider's key.
+func (p *Provider) Sign(claims Claims) string { return p.sign(p.key, claims) }
+
 // Authorize visits an authorization URL as a browser would, and returns the URL to which the provider redirects.
 func (p *Provider) Authorize(address string) *url.URL {
 	got := httptest.NewRecorder()
@@ -145,12 +150,15 @@ func (p *Provider) serveTokens(w http.ResponseWriter, r *http.Request) {
 	asked := p.codes[r.FormValue("code")]
 	isCode := asked.Get("code_challenge") == oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) &&
 		asked.Get("redirect_uri") == r.FormValue("redirect_uri") && r.FormValue("grant_type") == "authorization_code"
+	isUnknownScope := b.RefusesScopes && r.FormValue("scope") != ""
 	isRefresh := p.refreshTokens[r.FormValue("refresh_token")] && r.FormValue("grant_type") == "refresh_token"
 	switch {
 	case b.Status != 0:
 		respond(w, b.Status, b.TokenResponse)
 	case isBasic && secret != url.QueryEscape(Secret):
 		respond(w, http.StatusUnauthorized, Claims{"error": "invalid_client"})
+	case isUnknownScope:
+		respond(w, http.StatusBadRequest, Claims{"error": "invalid_scope"})
 	case !isCode && !isRefresh:
 		respond(w, http.StatusBadRequest, Claims{"error": "invalid_grant"})
 	default:
