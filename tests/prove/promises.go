@@ -697,6 +697,13 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Single sign-on works with Keycloak, by access token and by ID token, and the plan of a DENY for a group names the " +
+			"service account that it would refuse",
+		suites: "console",
+		tests:  "TestConsoleKeycloak",
+		plain:  true,
+	},
+	{
 		text: "The pages of the web console and of the failure lab work in Chromium, never interpret names or records as HTML, and " +
 			"load nothing from other sites",
 		suites: "browser",

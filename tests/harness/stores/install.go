@@ -92,3 +92,18 @@ func DebianPackage(tb testing.TB, pkg string) string {
 	}
 	return prefix
 }
+
+// MavenArchive unpacks the tar.gz archive of an artifact from Maven Central if necessary, and returns the directory
+// that holds its files. The shell command `prepare` runs there once. If a step fails, MavenArchive calls rig.Missing.
+func MavenArchive(tb testing.TB, group, artifact, version, prepare string) string {
+	tb.Helper()
+	const script = `mkdir "$1"; cd "$1"; mvn -q -B dependency:copy -Dartifact="$2:tar.gz" -DoutputDirectory=.
+		tar xzf ./*.tar.gz --strip-components=1; rm ./*.tar.gz; `
+	prefix, err := install(tb.Context(), artifact+"-"+version, func(_, prefix string) []string {
+		return []string{"sh", "-ec", script + prepare, "sh", prefix, group + ":" + artifact + ":" + version}
+	})
+	if err != nil {
+		rig.Missing(tb, artifact, fmt.Sprintf("install it with Maven: %v", err))
+	}
+	return prefix
+}
