@@ -234,6 +234,12 @@ groups:
         annotations:
           summary: "A consumer group on {{ $labels.job }} has missed records: see holdfast doctor"
 
+      - alert: HoldfastRebalanceStorm
+        expr: max by (job, consumergroup) (holdfast_group_rebalance_storm) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Consumer group {{ $labels.consumergroup }} keeps rebalancing: see holdfast group describe"
+
       # The counts of a share group move to another broker with its coordinator, so these compare the counts of all brokers.
       - alert: HoldfastQueueGivesUp
         expr: max by (job, consumergroup, topic) (holdfast_queue_given_up_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_given_up_total[30m]))

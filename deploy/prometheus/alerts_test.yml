@@ -171,6 +171,18 @@ tests:
       - {eval_time: 25m, alertname: HoldfastGroupMissedRecords}
       - {eval_time: 32m, alertname: HoldfastGroupMissedRecords, exp_alerts: *missed}
 
+  - name: a rebalance storm warns for as long as the coordinator reports it
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_group_rebalance_storm{job="holdfast",instance="a",consumergroup="billing"}', values: _ 1x5 stale}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: HoldfastRebalanceStorm
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: billing, severity: warning}
+            exp_annotations: {summary: "Consumer group billing keeps rebalancing: see holdfast group describe"}
+      - {eval_time: 9m, alertname: HoldfastRebalanceStorm}
+
   - name: records that a queue gives up or lets expire warn for half an hour, and old counts at a new coordinator do not
     interval: 1m
     input_series:

@@ -39,6 +39,7 @@ func TestConsume_AStaticMemberComesBackAtOnce(t *testing.T) {
 	}
 	// the rejected member must not have removed the running one from the group
 	b.run("", member).want(t, 1, "UNRELEASED_INSTANCE_ID")
+	b.run("", "group describe g").want(t, 0, "Recent events", "Cause: duplicate instance id", `group.instance.id "i1"`)
 
 	classic, waitForClassic := b.start(strings.NewReader(""), "consume t -g g")
 	await(t, "the classic member is marked", func() bool {

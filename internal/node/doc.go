@@ -17,6 +17,7 @@
 //	demotion.go  what is shown of a slow broker; starting and stopping beside one
 //	insync.go       readiness waits for the replicas here
 //	unread.go     what health says of topics that wait for groups
+//	client_history.go  what health and metrics say of rebalances and of fenced producers
 //	missed.go       what health and metrics say of records that groups have not read
 //	share_groups_view.go  what health and metrics say of share groups
 //	usage.go        tells other brokers what clients get of their quotas

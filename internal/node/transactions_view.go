@@ -52,7 +52,7 @@ type openTxnFilter func(*healthcheck.Transactions, *healthcheck.OpenTransaction)
 // partitions.
 func (n *Node) transactionsIn(r *txnsvc.Report, now kafka.Timestamp, keeps openTxnFilter) *healthcheck.Transactions {
 	t := &healthcheck.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds(),
-		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs}
+		Unloaded: r.Unloaded, Full: r.Full, Fill: r.Fill, IDs: r.IDs, Conflicts: n.producerConflicts(now)}
 	for i := range r.Unfinished {
 		t.Unfinished = append(t.Unfinished, unfinished(&r.Unfinished[i], now))
 	}

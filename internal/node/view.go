@@ -99,6 +99,7 @@ func (n *Node) view() admin.View {
 	n.fillRequests(&v)
 	n.fillGroups(&v)
 	n.fillUnread(&v)
+	n.fillRebalances(&v)
 	v.Producers = admin.Producers(n.broker.ProducerMemory())
 	v.Signs.Totals, v.Signs.UnreadPushes = n.signs.Totals(), n.signs.UnreadPushes()
 	v.Signs.MissingTopics = len(n.signs.MissingTopics(drop.Filter{}))

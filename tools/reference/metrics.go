@@ -82,6 +82,7 @@ func oneOfEverything() admin.View {
 		Moves:        &admin.Reassignments{Continuous: true},
 		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
+		Rebalances:   admin.Rebalances{ByReason: map[string]int64{"": 0}, Storms: []string{""}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Controller: &mirrorcall.ControllerStatus{}},
 			Names: map[kafka.TopicID]string{{}: "orders"},
 			Work:  mirrorcall.BrokerStatus{Partitions: []mirrorcall.Progress{{Problem: &mirrorsource.Error{}}}}}},

@@ -36,6 +36,9 @@ const groupDescribeLong = `LAG is the number of offsets between the committed on
 age of the oldest record that was not consumed. Offsets that retention deleted before
 the group read them are counted as expired unread.
 
+Below the offsets come the latest joins, departures and refusals (-O wide shows more, with member ids),
+and each cause of the lag with its evidence and its remedy.
+
 Records that the group has missed are listed with the time and the cause until you run
 "group accept", even after later commits. If the group may have skipped records that still exist,
 the output includes the command that resets its offsets to them.
@@ -130,10 +133,13 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	if err != nil {
 		return err
 	}
-	gaps := a.source(describeMax).FindMissed(ctx, list)
+	gaps := a.source(describeMax).FindHistory(ctx, list)
 	for _, g := range list {
 		if _, denied := errors.AsType[*kadm.AuthError](g.Err); denied {
 			return g.Err
+		}
+		if refusal := g.LastRefusal(); refusal != "" && g.IsNotFound() {
+			return failure.WithFix(fmt.Errorf("describe group %s: %w", display.Clean(g.Group), kerr.GroupIDNotFound), "%s", refusal)
 		}
 		if g.Err != nil || g.IsNotFound() {
 			return fmt.Errorf("describe group %s: %w", display.Clean(g.Group), display.CmpOr(g.Err, kerr.GroupIDNotFound))
@@ -141,6 +147,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	}
 	gaps = append(gaps, a.source(describeMax).Explain(ctx, list, lag.ReadBudget{})...)
 	resend.AddCounts(ctx, a.Conn, list)
+	addExplanations(list)
 	var rows []any
 	for _, g := range list {
 		rows = append(rows, g)
@@ -153,6 +160,9 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			}
 			if err := a.printGroup(g, wide); err != nil {
 				return err
+			}
+			if !g.IsShare() {
+				fmt.Fprint(a.Streams.Out, eventsText(g.History, wide), causesText(g))
 			}
 			if err := a.printMissed(g); err != nil {
 				return err

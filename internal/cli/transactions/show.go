@@ -80,6 +80,9 @@ func (a *app) print(f *txns.Findings, text func(wide bool) error) error {
 	if err := a.Print(command.Listing{Value: append([]*txns.Transaction{}, f.List...), Rows: rows, Text: text}); err != nil {
 		return err
 	}
+	for _, c := range f.Conflicts {
+		a.Talk("warning: %s", c.Text())
+	}
 	lacks := f.Lacks()
 	for _, m := range lacks {
 		a.Talk("warning: %s", m)

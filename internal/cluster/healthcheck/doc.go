@@ -44,6 +44,7 @@
 //	stop_links.go       how broken links affect stopping a broker
 //	stop_wait.go        whether a broker that is shutting down should wait first
 //	losses.go           data losses that no operator has accepted
+//	producer_conflicts.go  two producers with one transactional id
 //	transactions.go     transactions that are stuck or in doubt, and their coordinators
 //	levels.go           the features that each feature level enables
 package healthcheck

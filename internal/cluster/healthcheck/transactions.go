@@ -68,6 +68,8 @@ type Transactions struct {
 	Pending []PendingOffset `json:"pending_offsets"`
 	// Held lists the partitions whose last stable offset cannot advance past corrupt records.
 	Held []kafka.TopicPartition `json:"held_by_corruption"`
+	// Conflicts lists the transactional ids that two producers have recently used at the same time.
+	Conflicts []ProducerConflict `json:"conflicts,omitempty"`
 	// MaxTimeoutMs is the value of transaction.max.timeout.ms.
 	MaxTimeoutMs int64 `json:"max_timeout_ms"`
 }
@@ -239,7 +241,7 @@ func (t *Transactions) Counts() (c TransactionCounts) {
 // Checks returns the health checks that found a problem or warning about transactions. Each kind of problem is one
 // message, which names the oldest affected transaction.
 func (t *Transactions) Checks() []finding.Finding {
-	return slices.Concat(t.stateTopicChecks(), t.coordinatorChecks(), t.partitionChecks())
+	return slices.Concat(t.stateTopicChecks(), t.coordinatorChecks(), t.partitionChecks(), t.conflictChecks())
 }
 
 // idFillWarning is the used fraction of a coordinator's capacity for transactional ids at which the health check

@@ -15,10 +15,8 @@ import (
 	"holdfast/internal/ops/resend"
 )
 
-// These constants limit the lag causes and members shown on a group's page, and the partitions that are read to
-// explain its lag.
+// These constants limit the members shown on a group's page, and the partitions that are read to explain its lag.
 const (
-	causesShown    = 8
 	membersShown   = 100
 	probesPerGroup = 256
 )
@@ -44,6 +42,7 @@ type groupView struct {
 	LagURL      string
 	Members     []member
 	MoreMembers int
+	Events      []event
 	Letters     *lag.DeadLetterCounts // Letters is nil unless the group has dead letters, and they have been counted.
 	Chart       charts.Hour
 }
@@ -51,10 +50,15 @@ type groupView struct {
 type cause struct {
 	lag.Cause
 	Next     *lag.PartitionLag // Next is the affected partition with the oldest unconsumed record.
-	Members  int               // Members is the number of members in the group.
-	IsAlone  bool              // IsAlone is true if no other cause has the same reason, for example no other member is slow.
-	IsPart   bool              // IsPart is true if the lag of some partition of the group is unknown.
-	IsAtMost bool              // IsAtMost is true if the lag of some partition is only an upper bound.
+	Text     lag.Explanation
+	IsPart   bool // IsPart is true if the lag of some partition of the group is unknown.
+	IsAtMost bool // IsAtMost is true if the lag of some partition is only an upper bound.
+}
+
+type event struct {
+	Time            time.Time
+	Text, Member    string
+	StartsRebalance bool
 }
 
 type member struct {
@@ -74,6 +78,7 @@ func showGroup(r *console.Request) error {
 	}
 	v := groupView{Group: &e.Group, ByLag: q.Get("sort") == "lag", PlaceURL: r.With("sort", ""), LagURL: r.With("sort", "lag")}
 	v.Causes, v.MoreCauses = causesOf(&e.Group)
+	v.Events = eventsOf(&e.Group)
 	v.Members, v.MoreMembers = membersOf(&e.Group)
 	for _, gap := range e.gaps {
 		if v.Unnamed = append(v.Unnamed, gap.Partitions...); gap.Err != nil {
@@ -117,8 +122,10 @@ func countDeadLetters(r *console.Request, g lag.Group) *lag.DeadLetterCounts {
 
 func explain(ctx context.Context, s lag.Source, name string) (*groupReport, error) {
 	list := s.Lags(ctx, []string{name})
-	gaps := s.FindMissed(ctx, list)
+	gaps := s.FindHistory(ctx, list)
 	switch g := list[0]; {
+	case g.IsNotFound() && g.LastRefusal() != "":
+		return nil, console.NotFound("There is no group %s. %s", display.Clean(name), g.LastRefusal())
 	case g.IsNotFound():
 		return nil, console.NotFound("There is no group %s.", display.Clean(name))
 	case g.Err != nil:
@@ -128,23 +135,15 @@ func explain(ctx context.Context, s lag.Source, name string) (*groupReport, erro
 	return &groupReport{list[0], gaps}, nil
 }
 
-// causesOf returns the lag causes to show and the number omitted. The first cause of each reason is kept even
-// beyond causesShown, so that twenty slow members cannot hide expired records.
+// causesOf returns the lag causes to show and the number omitted.
 func causesOf(g *lag.Group) (list []cause, more int) {
-	all, counts := g.Causes(), map[lag.Reason]int{}
-	for _, c := range all {
-		counts[c.Reason]++
-	}
+	all, more := g.ShownCauses()
 	positions := make(map[lag.TopicPartition]*lag.PartitionLag, len(g.Offsets))
 	for i := range g.Offsets {
 		positions[g.Offsets[i].TopicPartition] = &g.Offsets[i]
 	}
-	for i, c := range all {
-		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
-			continue
-		}
-		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole(),
-			IsAtMost: g.IsLagAtMost()}
+	for _, c := range all {
+		shown := cause{Cause: c, Text: g.ExplainCause(c), IsPart: !g.IsLagWhole(), IsAtMost: g.IsLagAtMost()}
 		for _, place := range c.Places {
 			if p := positions[place]; p != nil && (shown.Next == nil || p.BehindMs > shown.Next.BehindMs) {
 				shown.Next = p
@@ -152,7 +151,7 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 		}
 		list = append(list, shown)
 	}
-	return list, len(all) - len(list)
+	return list, more
 }
 
 // membersOf sums the lag of each member's partitions. It returns up to membersShown members, largest lag first, and
@@ -171,4 +170,15 @@ func membersOf(g *lag.Group) (list []member, more int) {
 	}
 	slices.SortStableFunc(list, func(x, y member) int { return byLag(&x.Share, &y.Share) })
 	return list[:min(membersShown, len(list))], max(0, len(list)-membersShown)
+}
+
+// eventsOf returns the group's recent events, newest first.
+func eventsOf(g *lag.Group) (list []event) {
+	if g.History == nil {
+		return nil
+	}
+	for _, e := range slices.Backward(g.History.Events) {
+		list = append(list, event{time.UnixMilli(int64(e.Time)), lag.EventText(e), e.Member, e.StartsRebalance})
+	}
+	return list
 }

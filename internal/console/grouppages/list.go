@@ -134,6 +134,8 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 		for piece := range pieces {
 			effort := lag.ReadBudget{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
 			source(r).FindAges(aging, piece, effort)
+			source(r).FindHistory(aging, piece) // The page of a group reports a failure.
+			source(r).FindHotPartitions(aging, piece)
 			for _, g := range piece {
 				rows = append(rows, rowOf(new(g.WithListing(&listed[len(rows)]))))
 			}
@@ -144,7 +146,7 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 
 func rowOf(g *lag.Group) row {
 	r := row{Group: *g, Size: len(g.Members)}
-	r.Offsets, r.Members = nil, nil
+	r.Offsets, r.Members, r.History = nil, nil, nil
 	for _, c := range g.Causes() {
 		r.Reasons = append(r.Reasons, c.Reason)
 	}

@@ -36,11 +36,11 @@ func Pages() console.PageSet {
 		Routes:    map[string]func(*console.Request) error{"GET " + listURL: new(snapshotLimiter).list, "GET /group": showGroup},
 		Funcs: template.FuncMap{
 			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
-			"label":     func(r lag.Reason) label { return labels[r] },
+			"label":     labelOf,
 			"host":      func(host string) string { return display.Clean(strings.TrimPrefix(host, "/")) },
 			"names":     func(names []string) string { return display.Clean(display.SomeNames(names)) },
 			"limitCure": func() string { return lag.LimitAdvice },
-			"places":    placesText,
+			"places":    lag.PartitionsText,
 			"recordURL": recordURL,
 			"holderURL": holderURL,
 		},
@@ -53,45 +53,17 @@ const agesMax = 200 * 365 * 24 * int64(time.Hour/time.Millisecond)
 
 func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Timeout: queryTimeout} }
 
-// label is the short text and CSS class for a reason for lag. The "cause" template selects its explanation by Name.
+// label is the short text and CSS class for a reason for lag.
 type label struct{ Name, Class string }
 
-var labels = map[lag.Reason]label{
-	lag.StuckSharePartition: {"stuck", "bad"},
-	lag.DroppedRecords:      {"dropped", "bad"},
-	lag.SlowShareGroup:      {"old jobs", "warn"},
-	lag.NoShareState:        {"not begun", "info"},
-	lag.NoMembers:           {"no members", "warn"},
-	lag.OpenTransaction:     {"open transaction", "warn"},
-	lag.PendingOffsets:      {"pending offsets", "warn"},
-	lag.PendingRevocation:   {"revocation pending", "warn"},
-	lag.Rebalancing:         {"rebalancing", "info"},
-	lag.Unassigned:          {"not assigned", "warn"},
-	lag.Undiscovered:        {"not discovered", "warn"},
-	lag.SlowMember:          {"slow member", "warn"},
-	lag.ExpiredUnread:       {"expired unread", "bad"},
-	lag.MayHaveExpired:      {"may have expired", "bad"},
-	lag.BeyondEnd:           {"beyond the end", "bad"},
-	lag.NoCommit:            {"nothing committed", "info"},
-	lag.NoAnswer:            {"no answer", "bad"},
-}
-
-// placesText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are
-// listed.
-func placesText(places []lag.TopicPartition) string {
-	var runs []string
-	for len(places) > 0 {
-		first, n := places[0], 1
-		for n < len(places) && places[n] == (lag.TopicPartition{Topic: first.Topic, Partition: first.Partition + int32(n)}) {
-			n++
-		}
-		run := fmt.Sprintf("%s/%d", display.Clean(first.Topic), first.Partition)
-		if n > 1 {
-			run += fmt.Sprintf("–%d", places[n-1].Partition)
-		}
-		runs, places = append(runs, run), places[n:]
+func labelOf(r lag.Reason) label {
+	switch r {
+	case lag.StuckSharePartition, lag.DroppedRecords, lag.ExpiredUnread, lag.MayHaveExpired, lag.BeyondEnd, lag.NoAnswer:
+		return label{r.String(), "bad"}
+	case lag.NoShareState, lag.Rebalancing, lag.NoCommit:
+		return label{r.String(), "info"}
 	}
-	return display.SomeNames(runs)
+	return label{r.String(), "warn"}
 }
 
 // recordURL returns the URL of the record list, starting at the first record that the group has not consumed.

@@ -9,7 +9,7 @@ import (
 
 func TestPlacesText_JoinsRuns(t *testing.T) {
 	places := lag.Assignment{"a": {0, 1, 2, 4}, "b": {5, 6}}.Partitions()
-	if got := placesText(places); got != "a/0–2, a/4, b/5–6" {
+	if got := lag.PartitionsText(places); got != "a/0–2, a/4, b/5–6" {
 		t.Error(got)
 	}
 }

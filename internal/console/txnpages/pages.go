@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/console"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -57,9 +58,10 @@ func tone(t *txns.Transaction) string {
 	return "info"
 }
 
-// caveats tells the user what may be missing from the transactions shown.
+// caveats tells the user what may be missing from the transactions shown, and which ids two producers use.
 type caveats struct {
-	Lacks []string
+	Lacks     []string
+	Conflicts []healthcheck.ProducerConflict
 	// Partly is true if the partition leaders were not queried, because the user may not describe the cluster.
 	Partly bool
 }
@@ -78,7 +80,7 @@ func loadTransactions(r *console.Request, q txns.ListOptions) (*txns.Findings, c
 	if err != nil {
 		return nil, caveats{}, err
 	}
-	return f, caveats{Lacks: f.Lacks(), Partly: q.NoReports}, nil
+	return f, caveats{Lacks: f.Lacks(), Conflicts: f.Conflicts, Partly: q.NoReports}, nil
 }
 
 type listPage struct {

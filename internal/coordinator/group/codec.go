@@ -91,6 +91,7 @@ func encodeOffsetKey(group string, tp kafka.TopicPartition) []byte {
 type committed struct {
 	offset      kafka.Offset
 	leaderEpoch kafka.LeaderEpoch
+	repeatedMs  uint32 // for how long before `at` the offset already had this value; not stored
 	metadata    string
 	at          kafka.Timestamp
 	expires     kafka.Timestamp // NoTimestamp: by the broker's retention

@@ -67,6 +67,9 @@ func (d consumerCall) end() {
 	for _, r := range d.step.Records {
 		o.record(r.Key, r.Value)
 	}
+	for _, e := range d.step.Events {
+		o.note(g.name, e)
+	}
 	if d.step.HitMemoryLimit {
 		o.crowded++
 	}
@@ -88,7 +91,7 @@ func (d consumerCall) end() {
 func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *groupconsumer.Request) Effects {
 	o := c.m.begin(now)
 	if o.shares.owns(r.Group()) {
-		o.reply(call, RefusedHeartbeat(&groupconsumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notConsumer(r.Group())}))
+		o.refuseHeartbeat(call, nil, r, &groupconsumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notConsumer(r.Group())})
 		return o.finish()
 	}
 	g := o.groups[r.Group()]
@@ -97,7 +100,7 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *groupconsumer
 	}
 	response, after, no := o.beginConsumerCall(g).heartbeat(r)
 	if no != nil {
-		o.reply(call, RefusedHeartbeat(no))
+		o.refuseHeartbeat(call, g.consumer, r, no)
 		e := o.finish()
 		// Send this error at once. It depends on no record, and the log may be stalled.
 		if no.Code == kafka.ErrCoordinatorNotAvailable {
@@ -111,6 +114,13 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *groupconsumer
 		e.Replies[0].After = after
 	}
 	return e
+}
+
+func (o *operation) refuseHeartbeat(call CallID, g *groupconsumer.Group, r *groupconsumer.Request, no *groupconsumer.Refusal) {
+	if r.Joins() {
+		o.noteRefusal(r.Group(), r.RefusalEvent(g, o.settings.Consumer, no))
+	}
+	o.reply(call, RefusedHeartbeat(no))
 }
 
 // RefusedHeartbeat returns the ConsumerGroupHeartbeat error response for the refusal `no`.

@@ -133,6 +133,7 @@
 //	consumers.go     groups of the consumer protocol
 //	shares.go        share groups
 //	migration.go     from one protocol to the other; classic members of such groups
+//	history.go       why groups rebalance and refuse joins, for operators
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone
 //	subscription.go  the topics in consumers' metadata

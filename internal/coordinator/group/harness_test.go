@@ -262,7 +262,9 @@ func dump(m *Machine) string {
 			}
 		}
 		for _, tp := range g.partitions() {
-			fmt.Fprintf(&b, "\n  %v %+v", tp, g.offsets[tp.Topic].partitions[tp.Partition])
+			c := g.offsets[tp.Topic].partitions[tp.Partition]
+			c.repeatedMs = 0
+			fmt.Fprintf(&b, "\n  %v %+v", tp, c)
 		}
 		fmt.Fprintf(&b, "\n  subscribed %v\n", slices.Sorted(maps.Keys(g.subscribed)))
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -19,6 +20,7 @@ const (
 func (m *Machine) Join(now kafka.Timestamp, call CallID, r JoinRequest) Effects {
 	o := m.begin(now)
 	o.join(call, &r)
+	o.noteIfRefused(call, &r)
 	return o.finish()
 }
 
@@ -109,6 +111,7 @@ func (o *operation) accepts(g *group, id string) bool {
 // the id is nobody's.
 func (o *operation) expel(g *group, id string) {
 	if m := g.members[id]; m != nil {
+		o.noteRemoval(g, m, "the group has reached group.max.size")
 		o.remove(g, m)
 	}
 	o.withdraw(g, id)
@@ -138,7 +141,7 @@ func (o *operation) joinKnown(g *group, call CallID, r *JoinRequest) {
 		o.admit(g, r.MemberID, call, r)
 		return
 	}
-	m, code := g.validate(r.MemberID, r.InstanceID)
+	m, code := o.identify(g, r.MemberID, r.InstanceID)
 	if code != kafka.ErrNone {
 		o.refuseJoin(call, r.MemberID, code)
 		return
@@ -151,6 +154,7 @@ func (o *operation) joinKnown(g *group, call CallID, r *JoinRequest) {
 		o.reply(call, o.joined(g, m, g.phase == completing))
 		return
 	}
+	o.noteRejoin(g, m, r)
 	o.update(g, m, call, r)
 	o.rebalanceOrComplete(g)
 }
@@ -166,8 +170,9 @@ func (o *operation) admit(g *group, id string, call CallID, r *JoinRequest) {
 	}
 	m := &member{id: id, instance: clonePointer(r.InstanceID), caller: r.Caller, fresh: true, protocols: cloneProtocols(r.Protocols)}
 	m.sessionTimeout, m.rebalanceTimeout = r.SessionTimeoutMillis, rebalanceTimeoutOf(r)
-	m.since = o.wall
+	m.since, m.joinedAt = o.wall, o.wall
 	g.add(m)
+	o.noteChange(g, g.event(clienthistory.Joined, m, r.Reason))
 	g.parkJoin(m, call)
 	// It has no id yet with which it could send heartbeats; if its connection is
 	// gone, nobody will tell us.
@@ -194,7 +199,10 @@ func (o *operation) replaceStatic(g *group, call CallID, r *JoinRequest) {
 	o.answerJoin(g, m, kafka.ErrFencedInstanceID)
 	o.answerSync(g, m, kafka.ErrFencedInstanceID)
 	leader := g.leader
+	replaced := g.event(clienthistory.Replaced, m, r.Reason)
 	g.rename(m, r.NewMemberID)
+	g.change(m, func() { m.caller = r.Caller })
+	replaced.Other, m.joinedAt = m.client(), o.wall
 	m.fresh = false
 	g.setProtocols(m, cloneProtocols(r.Protocols))
 	m.sessionTimeout, m.rebalanceTimeout = r.SessionTimeoutMillis, rebalanceTimeoutOf(r)
@@ -209,9 +217,11 @@ func (o *operation) replaceStatic(g *group, call CallID, r *JoinRequest) {
 			// that nobody waits for.
 			response.LeaderID = leader
 		}
+		o.note(g.name, replaced)
 		o.reply(call, response)
 		return
 	}
+	o.noteChange(g, replaced)
 	g.parkJoin(m, call)
 	o.rebalanceOrComplete(g)
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"time"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/platform/invariant"
@@ -70,6 +71,7 @@ type Machine struct {
 	missed       missed
 	amended      amended
 	restarts     carryOverTracker
+	history      clienthistory.Groups
 }
 
 // New returns an empty machine.

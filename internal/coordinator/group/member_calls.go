@@ -3,6 +3,8 @@ package group
 import (
 	"bytes"
 
+	"holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -33,7 +35,7 @@ func (o *operation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 	if g.consumer != nil {
 		return o.beginConsumerCall(g).sync(call, r)
 	}
-	m, code := g.validate(r.MemberID, r.InstanceID)
+	m, code := o.identify(g, r.MemberID, r.InstanceID)
 	switch {
 	case code != kafka.ErrNone:
 		return code
@@ -86,7 +88,7 @@ func (o *operation) assign(g *group, assignments []wire.SyncGroupRequestGroupAss
 		for m := g.first; m != nil; m = m.next {
 			o.answerSync(g, m, kafka.ErrUnknownServerError)
 		}
-		o.rebalance(g)
+		o.rebalanceBecause(g, "the assignment exceeds max.message.bytes of __consumer_offsets")
 		return
 	}
 	g.enter(stable, o.wall)
@@ -115,7 +117,7 @@ func (o *operation) heartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
 	if g.consumer != nil {
 		return o.beginConsumerCall(g).classicHeartbeat(r)
 	}
-	m, code := g.validate(r.MemberID, r.InstanceID)
+	m, code := o.identify(g, r.MemberID, r.InstanceID)
 	if code != kafka.ErrNone {
 		return code
 	}
@@ -185,14 +187,20 @@ func (o *operation) leaveOne(g *group, who *wire.LeaveGroupRequestMember) kafka.
 		if who.InstanceID == nil || g.static[*who.InstanceID] == nil {
 			return kafka.ErrUnknownMemberID
 		}
+		o.noteRemoval(g, g.static[*who.InstanceID], groupconsumer.RemovedByAdmin)
 		o.remove(g, g.static[*who.InstanceID])
 		return kafka.ErrNone
 	}
 	if o.withdraw(g, who.MemberID) {
+		if g.phase != empty {
+			o.noteChange(g, clienthistory.Event{Kind: clienthistory.Removed, Client: clienthistory.Client{Member: who.MemberID},
+				ClientReason: orEmpty(who.Reason), Detail: "it left before it had finished joining"})
+		}
 		return kafka.ErrNone
 	}
-	m, code := g.validate(who.MemberID, who.InstanceID)
+	m, code := o.identify(g, who.MemberID, who.InstanceID)
 	if code == kafka.ErrNone {
+		o.noteChange(g, g.event(clienthistory.Left, m, who.Reason))
 		o.remove(g, m)
 	}
 	return code

@@ -82,7 +82,7 @@ func (d consumerCall) downgrade() {
 	for m := d.g.first; m != nil; m = m.next {
 		d.o.renew(m)
 	}
-	d.o.rebalance(d.g)
+	d.o.rebalanceBecause(d.g, "the group has returned to the classic protocol")
 }
 
 // becomeClassic replaces the consumer-protocol group with the classic group s, in memory and in the log. It returns
@@ -139,6 +139,7 @@ func (d consumerCall) joinMember(call CallID, r *JoinRequest) {
 	if m.ID == "" {
 		m.ID = r.NewMemberID
 	}
+	d.step.ClientReason = orEmpty(r.Reason)
 	generation, code := d.g.consumer.Join(d.step, m, r.MemberID == "")
 	d.end()
 	if code != kafka.ErrNone {
@@ -163,10 +164,15 @@ func (d consumerCall) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCod
 
 func (d consumerCall) classicHeartbeat(r *wire.HeartbeatRequest) kafka.ErrorCode {
 	defer d.end()
-	return d.g.consumer.ClassicHeartbeat(d.step, r)
+	code := d.g.consumer.ClassicHeartbeat(d.step, r)
+	if code == kafka.ErrFencedInstanceID {
+		d.o.history.AddFenced(d.g.name, r.MemberID, d.o.wall)
+	}
+	return code
 }
 
 func (d consumerCall) leave(who *wire.LeaveGroupRequestMember) kafka.ErrorCode {
 	defer d.end()
+	d.step.ClientReason = orEmpty(who.Reason)
 	return d.g.consumer.Leave(d.step, who.MemberID, who.InstanceID)
 }

@@ -76,7 +76,7 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 	case g.consumer != nil:
 		return g, o.consumers.checkCommit(g, r) // writeOffsets judges each partition
 	}
-	m, code := g.validate(r.MemberID, r.InstanceID)
+	m, code := o.identify(g, r.MemberID, r.InstanceID)
 	switch {
 	case code != kafka.ErrNone:
 		return nil, code
@@ -306,6 +306,7 @@ func (o *operation) deleteGroup(g *group) kafka.ErrorCode {
 		o.withdraw(g, id)
 	}
 	o.bury(g)
+	o.history.Forget(g.name)
 	return kafka.ErrNone
 }
 

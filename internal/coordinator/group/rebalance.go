@@ -3,6 +3,7 @@ package group
 import (
 	"math"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -41,7 +42,7 @@ func (o *operation) rebalance(g *group) {
 	}
 	o.timers.cancel(&g.deadline)
 	g.initial = g.phase == empty
-	g.joinedMore = false
+	g.joinedMore, g.hasReason = false, false
 	g.enter(preparing, o.wall)
 	timeout := g.rebalanceTimeout()
 	switch {
@@ -74,6 +75,7 @@ func (o *operation) phaseEnds(g *group) {
 		for m, next := g.first, (*member)(nil); m != nil; m = next {
 			next = m.next
 			if m.owesSync {
+				o.noteChange(g, g.event(clienthistory.RebalanceTimeout, m, nil))
 				o.remove(g, m)
 			}
 		}
@@ -88,6 +90,7 @@ func (o *operation) complete(g *group) {
 	for m, next := g.first, (*member)(nil); m != nil && g.joining < len(g.members); m = next {
 		next = m.next
 		if !m.join.set && m.instance == nil {
+			o.noteChange(g, g.event(clienthistory.RebalanceTimeout, m, nil))
 			o.remove(g, m)
 		}
 	}
@@ -231,6 +234,11 @@ func (g *group) synced(m *member, code kafka.ErrorCode) *wire.SyncGroupResponse 
 func (o *operation) sessionEnds(g *group, m *member) {
 	if !m.fresh && (m.join.set || m.sync.set) {
 		return // it waits for us; its session begins anew with the reply
+	}
+	if m.fresh {
+		o.noteRemoval(g, m, "it has waited too long for its first rebalance to end")
+	} else {
+		o.noteChange(g, g.event(clienthistory.SessionTimeout, m, nil))
 	}
 	o.remove(g, m)
 	switch {

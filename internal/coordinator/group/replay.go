@@ -190,7 +190,7 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 			o.renew(member)
 		}
 		if len(g.members) > m.settings.MaxSize || g.leaderless {
-			o.rebalance(g)
+			o.rebalanceBecause(g, "the group was loaded without a leader, or with more members than group.max.size")
 		}
 	}
 	return o.finish()
@@ -253,6 +253,7 @@ func (g *group) keep(tp kafka.TopicPartition, c committed) {
 	if old, there := t.partitions[tp.Partition]; there {
 		g.weigh(0, -offsetBytes(old))
 		g.places.count(old.topicID, tp.Topic, -1)
+		c = c.after(old)
 	}
 	t.partitions[tp.Partition] = c
 	t.isLeft = t.isLeft || c.leftAt.isSet()

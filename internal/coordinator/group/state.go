@@ -51,6 +51,7 @@ type group struct {
 	consumer *groupconsumer.Group
 	// initial is set while the members of a group that was empty gather.
 	initial    bool
+	hasReason  bool            // the history has the reason for the rebalance that is about to start
 	joinedMore bool            // a member came during the initial delay
 	delayLeft  kafka.Timestamp // ms by which the initial delay may still grow
 	delayStep  kafka.Timestamp // ms of the delay that runs
@@ -98,6 +99,8 @@ type member struct {
 	assignment       []byte
 	// since is when it joined, by the wall clock. One that was loaded has the time of its group's record.
 	since kafka.Timestamp
+	// joinedAt is when its current process joined, by the wall clock. It is 0 for a member that was loaded.
+	joinedAt kafka.Timestamp
 
 	fresh    bool // has not been part of a generation yet
 	owesSync bool

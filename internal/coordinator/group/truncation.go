@@ -3,6 +3,7 @@ package group
 import (
 	"slices"
 
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -380,6 +381,7 @@ func (o *operation) expelMembers(g *group) {
 	for m, next := g.first, (*member)(nil); m != nil; m = next {
 		next = m.next
 		if !m.fresh {
+			o.noteRemoval(g, m, groupconsumer.RemovedForReset)
 			o.remove(g, m)
 		}
 	}

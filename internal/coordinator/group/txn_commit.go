@@ -83,7 +83,7 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 		// Accept or reject all partitions together, because the transaction's output may derive from any of them.
 		return g, o.consumers.checkCommit(g, r, r.Topics...)
 	}
-	if _, code := g.validate(r.MemberID, r.InstanceID); code != kafka.ErrNone {
+	if _, code := o.identify(g, r.MemberID, r.InstanceID); code != kafka.ErrNone {
 		return nil, code
 	}
 	if r.Generation != g.generation {

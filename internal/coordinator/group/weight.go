@@ -131,7 +131,11 @@ func (m *Machine) joinWeight(r *JoinRequest) Weight {
 			old = g.static[*r.InstanceID]
 		}
 		if old != nil {
-			return Weight{Members: int64(protocolBytes(r.Protocols) - protocolBytes(old.protocols))}
+			more := protocolBytes(r.Protocols) - protocolBytes(old.protocols)
+			if r.MemberID == "" { // a static member's new process brings its own client id
+				more += len(r.Caller.ClientID) - len(old.caller.ClientID)
+			}
+			return Weight{Members: int64(more)}
 		}
 	}
 	fresh := member{id: r.NewMemberID, instance: r.InstanceID, caller: r.Caller, protocols: r.Protocols}

@@ -3,6 +3,7 @@ package groupconsumer
 import (
 	"slices"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -164,8 +165,9 @@ func (g *Group) needsRejoin(s *Step, m *member) bool {
 // Leave handles one member of a LeaveGroup request. An administrator may remove a static member of either protocol
 // by giving only the instance id.
 func (g *Group) Leave(s *Step, id string, instance *string) kafka.ErrorCode {
+	kind, detail := clienthistory.Left, ""
 	if m := g.static[text(instance)]; m != nil && id == "" {
-		id = m.id
+		id, kind, detail = m.id, clienthistory.Removed, RemovedByAdmin
 	}
 	m, no := g.identify(id, text(instance))
 	switch {
@@ -177,5 +179,6 @@ func (g *Group) Leave(s *Step, id string, instance *string) kafka.ErrorCode {
 		// The batch is full. This retriable error makes the client repeat the request for the remaining members.
 		return kafka.ErrCoordinatorLoadInProgress
 	}
+	g.note(s, kind, m).Detail = detail
 	return kafka.ErrNone
 }

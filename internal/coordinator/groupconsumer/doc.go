@@ -59,6 +59,7 @@
 //	embedded.go    the encoded subscriptions and assignments of classic members
 //	convert.go     upgrade from a classic group, and downgrade
 //	describe.go    ConsumerGroupDescribe and DescribeGroups
+//	history.go     the events that explain rebalances to operators
 //	codec.go       the record formats
 //	replay.go      loading groups from the log
 package groupconsumer

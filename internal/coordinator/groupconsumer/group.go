@@ -169,7 +169,7 @@ func (g *Group) isTargetPending() bool { return !g.plan.known || g.epoch > g.ass
 
 // renew restarts the session timeout of member m.
 func (g *Group) renew(s *Step, m *member) {
-	m.sessionEnds = s.Now + s.sessionOf(m)
+	m.sessionEnds, m.isExpelled = s.Now+s.sessionOf(m), false
 	heap.Fix(&g.deadlines, m.heapIndex)
 }
 
@@ -232,6 +232,8 @@ func (g *Group) Tick(s *Step) *Job {
 			g.deadlines.postpone(m, s.Now+retryAfter)
 		case !g.remove(s, m):
 			g.deadlines.postpone(m, s.Now+1)
+		default:
+			g.noteExpiry(s, m)
 		}
 	}
 	return g.startJob(s)
@@ -240,7 +242,7 @@ func (g *Group) Tick(s *Step) *Job {
 // EndSessions expires the sessions of all members, so that the next Tick removes them.
 func (g *Group) EndSessions(s *Step) {
 	for _, m := range g.deadlines {
-		m.sessionEnds = s.Now
+		m.sessionEnds, m.isExpelled = s.Now, true
 	}
 	heap.Init(&g.deadlines)
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -78,6 +79,7 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 		if !g.remove(s, m) {
 			return Unwritable()
 		}
+		g.note(s, clienthistory.Left, m)
 		return nil
 	}
 	next := *m
@@ -87,7 +89,11 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	if m.leftForRestart {
 		s.Write(g.name.assignmentRecord(m.id, &m.currentAssignment))
 	}
+	isRetry := m.leftForRestart
 	_, no := g.store(s, m, next)
+	if no == nil && !isRetry {
+		g.note(s, clienthistory.Left, m).StartsRebalance = false
+	}
 	return no
 }
 

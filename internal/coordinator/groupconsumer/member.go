@@ -93,6 +93,8 @@ type member struct {
 	reported  uint64 // hash of the owned partitions that the member last reported; 0 if unknown
 	revocation
 
+	joinedAt    kafka.Timestamp // wall-clock time of the join; 0 for a member that was loaded or converted
+	isExpelled  bool            // true if EndSessions has ended the session
 	sessionEnds kafka.Timestamp
 	// revokeBy is the deadline by which the member must revoke partitions or, for a classic member, rejoin. It is 0
 	// if there is no deadline.

@@ -3,6 +3,7 @@ package groupconsumer
 import (
 	"slices"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 )
@@ -133,6 +134,7 @@ func (g *Group) reconcile(s *Step, m *member, p profile, r ownedReport, cameWith
 	}
 	if asks {
 		g.requestTarget(s)
+		g.note(s, clienthistory.Resubscribed, m)
 	}
 	return nil
 }
@@ -152,8 +154,10 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	if no := g.checkRoom(s, old, &p); no != nil {
 		return nil, no
 	}
-	next := member{id: id, profile: p, reported: ownedReport{}.fingerprint()}
+	next := member{id: id, profile: p, reported: ownedReport{}.fingerprint(), joinedAt: s.Wall}
+	var replaced member // a copy, because store overwrites *old
 	if old != nil {
+		replaced = *old
 		next.target, next.subscribedVersion, next.surplusSince = old.target, old.subscribedVersion, old.surplusSince
 		next.assigned, next.revoking = split(old.held(), old.target)
 	}
@@ -175,6 +179,9 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 		next.assigned = g.withUnowned(&next, next.assigned, next.epoch)
 	}
 	m, no := g.store(s, old, next)
+	if no == nil {
+		g.noteJoin(s, m, &replaced).StartsRebalance = !quiet
+	}
 	if no == nil && !quiet {
 		// The existing target assignment, which gives the joining member no new partitions, takes on the new epoch.
 		g.assignmentEpoch = m.epoch

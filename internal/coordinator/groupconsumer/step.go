@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 )
@@ -57,7 +58,10 @@ type Step struct {
 	Seq        effect.Seq // the sequence number that the batch of Records will get
 	Room       int        // how many more bytes of records fit into the batch
 	FreeMemory int64      // how many more bytes of memory the group may use
+	// ClientReason is the reason in the JoinGroup or LeaveGroup request of a classic member.
+	ClientReason string
 
+	Events         []clienthistory.Event
 	Records        []effect.Record
 	HitMemoryLimit bool // set if something was rejected because FreeMemory was too small
 }

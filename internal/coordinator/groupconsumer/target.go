@@ -3,6 +3,7 @@ package groupconsumer
 import (
 	"slices"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/protocol/kafka"
 )
@@ -130,6 +131,10 @@ func (g *Group) Adopt(s *Step, r *Result) {
 		g.plan.notBefore = s.Now + retryAfter
 		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.notBefore
 		return
+	}
+	if len(moves) > 0 && !g.isTargetPending() {
+		s.Events = append(s.Events, clienthistory.Event{Kind: clienthistory.ByCoordinator, StartsRebalance: true,
+			Detail: "the subscribed topics, their partitions or their ACLs have changed"})
 	}
 	raise := len(moves) > 0 && (g.plan.known || !g.Plants(mutantNoRaiseAfterLoad))
 	epoch := g.epoch

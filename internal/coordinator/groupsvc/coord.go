@@ -75,6 +75,7 @@ type Coordinator struct {
 	stop                     context.CancelFunc
 	missed                   atomic.Int64 // see MissedCount
 	cuts                     truncationCache
+	events                   eventLog
 }
 
 // New makes a coordinator without groups. Start begins its work.

@@ -81,6 +81,7 @@ func (m *groups) used(e group.Effects) {
 	}
 	m.count(m.Weight())
 	m.warn()
+	m.c.events.add(m.c.o.Log, m.History().TakeActivity())
 	if n := m.TakeMissedCount(); n > 0 {
 		m.c.missed.Add(n)
 	}

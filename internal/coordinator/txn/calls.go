@@ -57,6 +57,10 @@ func (o *operation) attempt(transactionalID string, c *call) {
 }
 
 func (o *operation) reply(e *entry, c *call, code kafka.ErrorCode) {
+	isFenced := code == kafka.ErrProducerFenced || code == kafka.ErrInvalidProducerEpoch
+	if isFenced && e != nil && e.last.step != interrupted { // a timeout or an operator fences without a second producer
+		o.owners.Fenced(e.id, o.wall)
+	}
 	o.effects.Replies = append(o.effects.Replies, effect.Reply{Call: c.id, After: o.after(e), Response: c.respond(e, code)})
 }
 

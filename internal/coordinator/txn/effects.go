@@ -84,6 +84,8 @@ type Client struct {
 	// Connection is the number of the request's connection, or 0 if unknown. The broker numbers connections from 1,
 	// in the order in which it accepts them.
 	Connection uint64
+	// ClientID and Host identify the sender to operators. They are set only for InitProducerId.
+	ClientID, Host string
 	// Fresh is a producer id that has never been used. The caller leaves Fresh nil until the machine replies with
 	// ErrNeedsProducerID.
 	Fresh *kafka.ProducerID

@@ -4,6 +4,7 @@ import (
 	"math"
 	"strings"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -95,6 +96,9 @@ func (q initRequest) grant(o *operation, e *entry, next Producer) {
 	e.connection = max(e.connection, q.Connection)
 	o.save(e)
 	o.scheduleExpiry(e)
+	if q.producer == noProducer {
+		o.owners.Initialized(e.id, clienthistory.Client{ClientID: q.ClientID, Host: q.Host}, o.wall)
+	}
 }
 
 func (q initRequest) respond(e *entry, code kafka.ErrorCode) any {

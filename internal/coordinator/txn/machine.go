@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
@@ -56,6 +57,7 @@ type Machine struct {
 	loaded      bool
 	recovered   bool // true if the log has had a forced recovery or contains a gap
 	moment      effect.Moment
+	owners      clienthistory.Producers
 	pausedUntil kafka.Timestamp // when Tick runs again after finding that the log accepts no records
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/clientregex"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
@@ -209,4 +210,9 @@ func (m *Machine) summarize(listed func(*entry) bool) Summary {
 	}
 	slices.SortFunc(s.Unfinished, byName)
 	return s
+}
+
+// Conflicts returns the transactional ids that two producers have recently used at the same time.
+func (m *Machine) Conflicts(wall kafka.Timestamp) []clienthistory.Conflict {
+	return m.owners.Conflicts(wall)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/protocol/kafka"
 )
@@ -73,6 +74,18 @@ func (c *Coordinator) report(of func(*txn.Machine) txn.Summary) Report {
 	}
 	c.sender.addMarkerErrors(&r)
 	return r
+}
+
+// Conflicts returns the transactional ids that two producers have recently used at the same time. The ids with the most
+// conflicts come first.
+func (c *Coordinator) Conflicts(wall kafka.Timestamp) (all []clienthistory.Conflict) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *txn.Machine) { all = append(all, m.Conflicts(wall)...) })
+	}
+	slices.SortFunc(all, func(a, b clienthistory.Conflict) int {
+		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.TransactionalID, b.TransactionalID))
+	})
+	return all
 }
 
 func rank(u *Unfinished) int {

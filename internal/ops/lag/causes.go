@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"holdfast/internal/coordinator/clienthistory"
 )
 
 // Reason is why a group lags, or appears to. Reasons with lower values are shown first.
@@ -13,7 +15,19 @@ type Reason uint8
 const (
 	// StuckSharePartition means that share-partitions cannot make progress. Group.Blockages has the details.
 	StuckSharePartition Reason = iota
-	NoMembers                  // NoMembers means that the group has no members to read its records. It sets Records.
+	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
+	DuplicateInstance
+	// PollTimeout means that members keep leaving after their max.poll.interval.ms. It sets Events.
+	PollTimeout
+	// PoisonRecord means that members keep leaving while the committed offsets do not advance. It sets Events.
+	PoisonRecord
+	MembersLeaving  // MembersLeaving means that members keep leaving for another or an unknown reason. It sets Events.
+	RepeatedRejoins // RepeatedRejoins means that the same members keep requesting rebalances. It sets Events.
+	RebalanceHeldUp // RebalanceHeldUp means that a classic rebalance waits for the members in Group.History.Wait.
+	RefusedJoin     // RefusedJoin means that the coordinator has recently refused clients. It sets Events.
+	// DifferentSubscriptions means that the partitions are not assigned to any of the members that subscribe to them.
+	DifferentSubscriptions
+	NoMembers // NoMembers means that the group has no members to read its records. It sets Records.
 	// OpenTransaction means that read_committed consumers wait for an open transaction. It sets Records to the
 	// blocked records, and By if the transaction is known.
 	OpenTransaction
@@ -28,6 +42,10 @@ const (
 	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
 	// added after the last rebalance. It sets Records.
 	Undiscovered
+	// StalledPartition means that the owner's committed offsets do not advance. It sets the same fields as SlowMember.
+	StalledPartition
+	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields.
+	HotPartition
 	// SlowMember means that a member commits slowly or not at all. It sets Member, Records and BehindMs.
 	SlowMember
 	ExpiredUnread // ExpiredUnread means that records were deleted before the group read them. It sets Records.
@@ -56,6 +74,7 @@ type Cause struct {
 	BehindMs int64 // BehindMs is the age of the oldest affected record, or Unknown.
 	Member   *Member
 	By       *BlockingTxn
+	Events   []clienthistory.Event // Events are the evidence, newest first.
 }
 
 // NormalDelay is the age up to which a lag or an open transaction is not worth reporting. Most clients commit every
@@ -65,6 +84,8 @@ const NormalDelay = 10 * time.Second
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
 	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{}}
+	c.list, c.isExplained = g.memberCauses()
+	c.isSettled = len(g.eventsWithin(stallAge, clienthistory.Joined, clienthistory.Replaced, clienthistory.SessionTimeout)) == 0
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
 	}
@@ -100,6 +121,10 @@ type causeCollector struct {
 	at      map[causeKey]int
 	members map[string]*Member
 	isRead  map[string]bool // isRead holds the topics of which a member has a partition.
+	// isExplained is true if a cause that concerns the whole group accounts for the lag of its members.
+	isExplained bool
+	// isSettled is true if the members have had their partitions for long enough to commit.
+	isSettled bool
 }
 
 type causeKey struct {
@@ -113,6 +138,10 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
 	}
 	left := p.Lag - p.Expired()
+	if p.hasNoSubscriber && g.Type == Classic {
+		c.add(p, Cause{Reason: DifferentSubscriptions})
+		return
+	}
 	switch {
 	case p.hasFailed():
 		c.add(p, Cause{Reason: NoAnswer})
@@ -137,6 +166,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		left = readable
 	}
 	switch member := c.members[p.Member]; {
+	case c.isExplained && (member != nil || g.State != "Stable"):
 	case len(g.Members) == 0:
 		c.add(p, Cause{Reason: NoMembers, Records: p.Lag - p.Expired()})
 	case left == 0:
@@ -147,7 +177,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	case member == nil:
 		c.add(p, Cause{Reason: Unassigned, Records: left})
 	case p.BehindMs >= NormalDelay.Milliseconds():
-		c.add(p, Cause{Reason: SlowMember, Records: left, Member: member})
+		c.add(p, Cause{Reason: c.slowReason(p), Records: left, Member: member})
 	}
 }
 

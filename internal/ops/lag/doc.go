@@ -20,6 +20,11 @@
 //	added.go         the lag in added partitions, and the groups that may skip records there
 //	ages.go          the age of the oldest unconsumed record
 //	causes.go        why a group lags
+//	member_causes.go the causes that follow from a group's history
+//	history.go       the coordinator's history of a group
+//	hot_partitions.go  the partitions that get most records of their topic
+//	subscriptions.go the partitions that nobody reads because subscriptions differ
+//	explanation.go   causes in words; explain_members.go has those that concern members
 //	transactions.go  the transactions that block a group
 //	missed.go        the offset ranges that a group has missed
 //	retention.go     which unconsumed records are past their retention

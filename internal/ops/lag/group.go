@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/sharesettings"
 )
@@ -46,6 +47,10 @@ type Group struct {
 	Pending []Pending      `json:"pending_offsets,omitempty"`
 	// Missed holds the offset ranges that the group has missed. FindMissed sets it.
 	Missed []Missed `json:"missed,omitempty"`
+	// History holds the group's recent rebalances and refused joins. FindHistory sets it.
+	History *clienthistory.Report `json:"history,omitempty"`
+	// Explanations holds the causes of a consumer group's lag in words, if the caller has added them with ExplainCause.
+	Explanations []Explanation `json:"causes,omitempty"`
 	// Unlisted counts the assigned partitions that Offsets omits in order to limit memory. None of these partitions
 	// is known to exist.
 	Unlisted int `json:"unlisted_partitions,omitempty"`
@@ -70,6 +75,8 @@ type Group struct {
 
 	hasUnseen    bool // hasUnseen is true if some of the partitions counted in Unlisted may exist.
 	payloadBytes int  // payloadBytes is the size of the members' subscriptions and assignments.
+	// subscriptions has a sentence for each of the first few different subscriptions.
+	subscriptions []string
 }
 
 // IsLagWhole reports whether Lag is known and includes every partition that has records.
@@ -111,6 +118,9 @@ type PartitionLag struct {
 	Host      string       `json:"host,omitempty"`
 	Metadata  string       `json:"metadata,omitempty"`
 	Error     string       `json:"error,omitempty"`
+	// UnchangedMs is for at least how long the committed offset has had its value. It is 0 if that is unknown.
+	UnchangedMs int64 `json:"unchanged_ms,omitempty"`
+	Hot         *Skew `json:"hot,omitempty"` // Hot is set if the partition gets most records of its topic.
 
 	// Queue holds the record counts of the share-partition. It is nil unless a share group has a state for the
 	// partition.
@@ -125,6 +135,8 @@ type PartitionLag struct {
 	lacksAge bool
 	// isHidden is true if the user may not describe the topic.
 	isHidden bool
+	// hasNoSubscriber is true if only some members subscribe to the topic, and none of them owns the partition.
+	hasNoSubscriber bool
 }
 
 // IsHeld reports whether the last stable offset is below the end offset, so that an open transaction blocks
@@ -188,6 +200,7 @@ func groupOf(d groupDescription, committed kadm.OffsetResponses, m *logOffsets, 
 		g.Offsets = append(g.Offsets, partitionLagOf(TopicPartition{names[at.Topic], at.Partition}, owner, committed, m, asOf))
 	}
 	slices.SortFunc(g.Offsets, byPartition)
+	g.compareSubscriptions(d)
 	g.sumUp()
 	return g
 }

@@ -111,7 +111,12 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 
 // FindMissed sets Missed in groups that Lags has returned, and returns the lookups that failed. If a group was not
 // found but has missed ranges, its Err is cleared and its state becomes Dead.
-func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []FailedLookup) {
+func (s Source) FindMissed(ctx context.Context, list []Group) []FailedLookup {
+	return s.describeWithTags(ctx, list, wire.MissedTag)
+}
+
+// describeWithTags sends DescribeGroups with Holdfast's tagged fields, and adds the results to the groups.
+func (s Source) describeWithTags(ctx context.Context, list []Group, tags ...uint32) (unknown []FailedLookup) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	byName := map[string]*Group{}
@@ -132,7 +137,7 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []FailedL
 	var all fanout.Group
 	failed := make(chan map[string]error, len(led))
 	for coordinator, groups := range led {
-		all.Go(func() { failed <- s.fetchMissed(ctx, coordinator, groups) })
+		all.Go(func() { failed <- s.fetchTagged(ctx, coordinator, groups, tags) })
 	}
 	all.Wait()
 	for range led {
@@ -146,12 +151,14 @@ func (s Source) FindMissed(ctx context.Context, list []Group) (unknown []FailedL
 	return unknown
 }
 
-// fetchMissed requests the missed ranges of some groups from their coordinator, and returns the errors by group
+// fetchTagged requests the tagged fields of some groups from their coordinator, and returns the errors by group
 // name. It addresses the broker directly, because the client would drop Holdfast's tagged field when it splits the
 // request by coordinator.
-func (s Source) fetchMissed(ctx context.Context, coordinator int32, groups []*Group) map[string]error {
+func (s Source) fetchTagged(ctx context.Context, coordinator int32, groups []*Group, tags []uint32) map[string]error {
 	q := kmsg.NewPtrDescribeGroupsRequest()
-	q.UnknownTags.Set(wire.MissedTag, []byte{1})
+	for _, tag := range tags {
+		q.UnknownTags.Set(tag, []byte{1})
+	}
 	for _, g := range groups {
 		q.Groups = append(q.Groups, g.Group)
 	}
@@ -171,6 +178,7 @@ func (s Source) fetchMissed(ctx context.Context, coordinator int32, groups []*Gr
 			errs[g.Group] = kerr.ErrorForCode(answer.Groups[i].ErrorCode)
 		default:
 			g.applyMissed(coordinator, answer.Groups[i].Missed)
+			errs[g.Group] = g.applyHistory(answer.Groups[i].History)
 		}
 	}
 	return errs

@@ -180,11 +180,12 @@ const (
 )
 
 // Explain adds details to groups that Lags has returned: KIP-848 assignments, share group settings, blocking
-// transactions, and the age of the lag. It returns the lookups that failed.
+// transactions, the age of the lag, and hot partitions. It returns the lookups that failed.
 func (s Source) Explain(ctx context.Context, list []Group, e ReadBudget) []FailedLookup {
 	gaps := s.findAssignments(ctx, list)
 	gaps = append(gaps, s.findSettings(ctx, list)...)
 	gaps = append(gaps, s.findTransactions(ctx, list)...)
 	s.FindAges(ctx, list, e)
+	s.FindHotPartitions(ctx, list)
 	return gaps
 }

@@ -35,6 +35,8 @@ type Findings struct {
 	List []*Transaction
 	// Pending holds the pending offset commits of the open transactions. Within one group, the oldest comes first.
 	Pending []healthcheck.PendingOffset
+	// Conflicts lists the transactional ids that two producers have recently used at the same time.
+	Conflicts []healthcheck.ProducerConflict
 	// Missing has one sentence for each response that is missing. If there are any, List may be incomplete.
 	Missing []string
 	// hidden is the number of entries that the brokers left out of their reports. Transactions in doubt are left
@@ -121,6 +123,9 @@ func (f *Findings) keep(c Selector) {
 		}
 	}
 	f.List = slices.DeleteFunc(f.List, func(t *Transaction) bool { return !c.matches(t) })
+	f.Conflicts = slices.DeleteFunc(f.Conflicts, func(x healthcheck.ProducerConflict) bool {
+		return !slices.ContainsFunc(f.List, func(t *Transaction) bool { return t.ID == x.ID })
+	})
 }
 
 // survey fills f with the brokers' reports and the descriptions of the ids that `choose` returns. It queries the
@@ -223,6 +228,7 @@ func (f *Findings) reports(ctx context.Context, endpoints []ops.Door) []report.T
 		}
 		f.hidden += r.Value.Hidden
 		f.Pending = append(f.Pending, r.Value.Pending...)
+		f.Conflicts = append(f.Conflicts, r.Value.Conflicts...)
 		f.IsHoldfast, list = true, append(list, r.Value)
 	}
 	slices.Sort(f.Missing)

@@ -60,6 +60,7 @@
 //	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic
 //	metrics_producers.go  the memory of producers
+//	metrics_rebalances.go  rebalances and refused joins
 //	metrics_unread.go  what is kept for groups, and what they have missed
 //	metrics_share_groups.go  those of share groups
 //	metrics_archive.go  those of backups

@@ -28,6 +28,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.transactions(v)
 	e.omissions(v)
 	e.unread(&v.Unread)
+	e.rebalances(&v.Rebalances)
 	e.producers(&v.Producers)
 	e.drops(&v.Signs)
 	e.shareGroups(v)

@@ -57,6 +57,7 @@ type View struct {
 	// GroupsHidden is how many positions Groups leaves out.
 	GroupsHidden int
 	Unread       Unread
+	Rebalances   Rebalances
 	Producers    Producers
 	Signs        DropStats
 	// Queues asks the leaders about the share groups that are coordinated here; nil while the broker starts.

@@ -21,6 +21,9 @@ func (a *API) describeGroups(r *Request) (*Reply, Pending) {
 	}
 	g := a.newGrouped(r, len(q.Groups), groupWait)
 	tickets := a.once(r, g.waiter, q.Groups, func(i int) *groupsvc.Ticket {
+		if q.History {
+			return a.o.Coord.DescribeHistory(g.waiter, r.Header.Version, q.Groups[i])
+		}
 		if q.Missed {
 			return a.o.Coord.DescribeMissed(g.waiter, r.Header.Version, q.Groups[i])
 		}
@@ -30,7 +33,9 @@ func (a *API) describeGroups(r *Request) (*Reply, Pending) {
 		out := wire.NewDescribeGroupsResponse()
 		for i, p := range parts {
 			one := wire.DescribeGroupsResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}
-			if p.Code == kafka.ErrNone {
+			if p.Code == kafka.ErrNone && q.History {
+				one = a.withHistory(r.Conn, p.Value.(groupsvc.Described))
+			} else if p.Code == kafka.ErrNone {
 				one = p.Value.(wire.DescribeGroupsResponseGroup)
 			}
 			one.Missed = a.visibleMissed(r.Conn, one.Missed)

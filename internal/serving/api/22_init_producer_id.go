@@ -106,7 +106,8 @@ func (c txnCall) initProducer(q *wire.InitProducerIDRequest, done chan<- struct{
 	if isClosed(c.request.Conn.Gone) { // while it waited; its client may have asked again, and would be fenced
 		return c.now(answer(nil, kafka.ErrCoordinatorNotAvailable))
 	}
-	from := c.client()
+	from, who := c.client(), caller(c.request)
+	from.ClientID, from.Host = who.ClientID, who.Host
 	from.NoNewProducers = c.a.o.Broker.ProducerMemory().IsFull()
 	return c.await(c.coordinator.InitProducerID(from, q), answer)
 }

@@ -36,6 +36,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	if no != nil {
 		a.fail(r)
 		a.complainOfHeartbeat(r, q.Group, no.Code, no.Why)
+		a.noteRefusedJoin(r, &q, no.Code)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
 	g, version := a.newGrouped(r, 1, groupWait), r.Header.Version

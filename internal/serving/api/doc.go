@@ -78,6 +78,7 @@
 //	acks.go           acks.policy
 //	retention_groups.go  what retention.groups changes for clients
 //	truncated_logs.go  offsets whose log may have lost records
+//	group_history.go  why groups have rebalanced
 //	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused

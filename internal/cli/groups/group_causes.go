@@ -1,0 +1,75 @@
+package groups
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/units"
+)
+
+// eventsShown is how many of a group's events `group describe` prints without -O wide.
+const eventsShown = 5
+
+// addExplanations puts the causes of the consumer groups' lags into words, for the JSON output.
+func addExplanations(list []lag.Group) {
+	for i := range list {
+		if g := &list[i]; !g.IsShare() {
+			for _, c := range g.Causes() {
+				g.Explanations = append(g.Explanations, g.ExplainCause(c))
+			}
+		}
+	}
+}
+
+// causesText formats why a consumer group lags, with the evidence and the remedy of each cause.
+func causesText(g lag.Group) string {
+	var b strings.Builder
+	causes, more := g.ShownCauses()
+	for _, c := range causes {
+		x := g.ExplainCause(c)
+		fmt.Fprintf(&b, "\nCause: %s\n  %s.\n", x.Name, x.Summary)
+		for _, line := range x.Evidence {
+			fmt.Fprintf(&b, "  - %s\n", line)
+		}
+		if len(x.Partitions) > 0 {
+			fmt.Fprintf(&b, "  Partitions: %s\n", lag.PartitionsText(x.Partitions))
+		}
+		fmt.Fprintf(&b, "  %s\n", x.Remedy)
+		for _, line := range x.Commands {
+			fmt.Fprintf(&b, "    %s\n", line)
+		}
+	}
+	if more > 0 {
+		fmt.Fprintf(&b, "\n-O json lists %s of these kinds.\n", units.Plural(more, "more cause"))
+	}
+	return b.String()
+}
+
+// eventsText formats the latest events of a group, oldest first.
+func eventsText(h *clienthistory.Report, wide bool) string {
+	if h == nil || len(h.Events) == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\nRecent events (* started a rebalance):\n")
+	events := h.Events
+	if !wide {
+		events = events[max(0, len(events)-eventsShown):]
+	}
+	for _, e := range events {
+		mark := " "
+		if e.StartsRebalance {
+			mark = "*"
+		}
+		fmt.Fprintf(&b, "  %s %s %s", time.UnixMilli(int64(e.Time)).UTC().Format(time.RFC3339), mark, lag.EventText(e))
+		if wide && e.Member != "" {
+			fmt.Fprintf(&b, " (member %s)", display.Clean(e.Member))
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}

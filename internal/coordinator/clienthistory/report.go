@@ -1,0 +1,67 @@
+package clienthistory
+
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Report is what a coordinator tells those who may describe a group.
+type Report struct {
+	Now    kafka.Timestamp `json:"now_ms"` // Now is the coordinator's time, with which the other times can be compared.
+	Events []Event         `json:"events"` // Events are the latest events, oldest first.
+	// Rounds is set while members keep joining and leaving. Departures then has one departure from each of the latest
+	// rounds, and ShutsDown says whether the whole group has stopped cleanly in one of those rounds.
+	Rounds     Streak  `json:"rounds,omitzero"`
+	Departures []Event `json:"departures,omitempty"`
+	ShutsDown  bool    `json:"shuts_down,omitempty"`
+	// Rejoins is set while the same members keep requesting rebalances.
+	Rejoins Streak `json:"rejoins,omitzero"`
+	// Wait is set while a classic rebalance waits for members.
+	Wait Wait `json:"wait,omitzero"`
+	// UnchangedMs says, by topic and partition, for at least how long each committed offset has had its value.
+	UnchangedMs map[string]map[int32]int64 `json:"unchanged_ms,omitempty"`
+}
+
+// Wait describes a classic rebalance that is in progress.
+type Wait struct {
+	ElapsedMs   int64 `json:"elapsed_ms"`
+	RemainingMs int64 `json:"remaining_ms"`
+	// ForAssignment is true if all members have rejoined, and the group leader has yet to send the assignment.
+	ForAssignment bool      `json:"for_assignment"`
+	Count         int       `json:"count"`   // Count is the number of members that the rebalance waits for.
+	Members       []Awaited `json:"members"` // Members lists the first of them.
+}
+
+// Awaited is a member that a rebalance waits for.
+type Awaited struct {
+	Client
+	SilentMs int64 `json:"silent_ms"` // SilentMs is the time since its last heartbeat, or -1 if it has sent none.
+}
+
+// Add counts a member that the rebalance waits for.
+func (w *Wait) Add(c Client, silentMs int64) {
+	const listed = 20
+	if w.Count++; w.Count <= listed {
+		w.Members = append(w.Members, Awaited{c.clipped(), silentMs})
+	}
+}
+
+// Report returns a copy of a group's history. The caller adds Wait and UnchangedMs.
+func (t *Groups) Report(group string, now kafka.Timestamp) Report {
+	r, h := Report{Now: now, Events: []Event{}}, t.groups.get(group)
+	if h == nil {
+		return r
+	}
+	r.Events = slices.Concat(h.events, h.refusals)
+	slices.SortStableFunc(r.Events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
+	if h.rounds.hasReached(repeated, now) {
+		r.Rounds, r.Departures, r.ShutsDown = h.rounds, slices.Clone(h.departures), h.churn.Count < repeated
+	}
+	// All members of a large group may change their subscriptions at once, which is no repetition.
+	if h.rejoins.hasReached(stormRejoins, now) && h.rejoins.Last-h.rejoins.First >= minute {
+		r.Rejoins = h.rejoins
+	}
+	return r
+}

@@ -1,0 +1,206 @@
+package lag
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
+)
+
+// Explanation is a Cause in the words that `group describe` and the console show. Its texts are safe for a terminal.
+type Explanation struct {
+	Name       string           `json:"cause"`
+	Summary    string           `json:"summary"`
+	Evidence   []string         `json:"evidence,omitempty"`
+	Remedy     string           `json:"remedy"`
+	Commands   []string         `json:"commands,omitempty"`
+	Partitions []TopicPartition `json:"partitions,omitempty"`
+}
+
+var reasonNames = map[Reason]string{
+	StuckSharePartition:    "stuck",
+	DuplicateInstance:      "duplicate instance id",
+	PollTimeout:            "poll timeout",
+	PoisonRecord:           "possible poison record",
+	MembersLeaving:         "members leaving",
+	RepeatedRejoins:        "repeated rebalances",
+	RebalanceHeldUp:        "rebalance held up",
+	RefusedJoin:            "join refused",
+	DifferentSubscriptions: "different subscriptions",
+	NoMembers:              "no members",
+	OpenTransaction:        "open transaction",
+	PendingOffsets:         "pending offsets",
+	PendingRevocation:      "revocation pending",
+	Rebalancing:            "rebalancing",
+	Unassigned:             "not assigned",
+	Undiscovered:           "not discovered",
+	StalledPartition:       "stalled partition",
+	HotPartition:           "hot partition",
+	SlowMember:             "slow member",
+	ExpiredUnread:          "expired unread",
+	MayHaveExpired:         "may have expired",
+	DroppedRecords:         "dropped",
+	SlowShareGroup:         "old jobs",
+	NoShareState:           "not begun",
+	BeyondEnd:              "beyond the end",
+	NoCommit:               "nothing committed",
+	NoAnswer:               "no answer",
+}
+
+// String returns the name under which the manual lists the reason.
+func (r Reason) String() string { return reasonNames[r] }
+
+var remedies = map[Reason]string{
+	DuplicateInstance: "Give each process its own group.instance.id, or stop one of them.",
+	PollTimeout:       "If processing is slow, poll fewer records at a time (max.poll.records), or raise max.poll.interval.ms.",
+	PoisonRecord: "Check the application's log, because a crash for another reason looks the same. The failing record is at the " +
+		"committed offset or soon after it. To skip a record, stop the consumers, and run the seek command with --yes.",
+	MembersLeaving: "Check the application's log for crashes, restarts, long pauses and network errors.",
+	RepeatedRejoins: "Check whether the application keeps changing its subscription, or whether topics that match its pattern " +
+		"keep being created and deleted.",
+	RebalanceHeldUp: "A member that still sends heartbeats is busy or blocked between two polls: take a thread dump, or restart it. " +
+		"A silent member is removed when its session expires.",
+	RefusedJoin:            "Correct what the refusal names, and restart the client.",
+	DifferentSubscriptions: "Subscribe all members to the same topics, or give each application its own group.id.",
+	NoMembers: "Start the group's consumers. They resume at the committed offsets, unless retention has deleted those records. " +
+		"A consumer that uses assign() commits offsets without being a member.",
+	OpenTransaction:   "Consumers with read_committed stop at the transaction's first record until it commits, aborts or times out.",
+	PendingOffsets:    "A member that is newly assigned one of these partitions waits until the transaction ends.",
+	PendingRevocation: "The old owner is busy between two polls. The coordinator removes it when its max.poll.interval.ms expires.",
+	Rebalancing:       "A rebalance should take seconds. If rebalances are long or frequent, a member polls too late or keeps restarting.",
+	Unassigned: "The group has committed offsets for these partitions, but no member is assigned the topic. If the group has " +
+		"stopped reading it on purpose, delete the offsets.",
+	Undiscovered: "Consumers discover an added partition at their next metadata refresh, which takes up to five minutes by default. " +
+		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
+	StalledPartition: "The member may be blocked at a record, have paused the partition, commit rarely, or have only aborted " +
+		"records left. Check its log and the next record, or restart it.",
+	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
+		"records over more keys, or process them faster.",
+	SlowMember: "If its committed offsets advance, the member is catching up or is slower than the producers. If the list of " +
+		"quotas shows the member as throttled, raise its quota. Otherwise more members help, up to one for each partition.",
+	ExpiredUnread: "Retention or DeleteRecords removed the records. The lag still includes them. The consumers resume according to " +
+		"auto.offset.reset. With latest, they also skip the remaining records.",
+	BeyondEnd: "The offsets were set by hand, or a recovery discarded records. The group may never read new records below these " +
+		"offsets. Reset the group's offsets.",
+	NoCommit: "The consumers' auto.offset.reset decides where the group starts, except in a partition that was added after the " +
+		"group's first commit in the topic. If members have been reading for a while, check their enable.auto.commit.",
+	NoAnswer: "No broker reported the end offsets of these partitions. The table of partitions shows the reason for each.",
+}
+
+// causesShown limits the causes that ShownCauses returns.
+const causesShown = 8
+
+// ShownCauses returns the causes to show and the number omitted. The first cause of each reason is always kept, so
+// that twenty slow members cannot hide expired records.
+func (g *Group) ShownCauses() (list []Cause, more int) {
+	all := g.Causes()
+	for i, c := range all {
+		if len(list) < causesShown || c.Reason != all[i-1].Reason {
+			list = append(list, c)
+		}
+	}
+	return list, len(all) - len(list)
+}
+
+// ExplainCause puts one of the group's causes into words. The reasons that only share groups have get just a name.
+func (g *Group) ExplainCause(c Cause) Explanation {
+	x := Explanation{Name: c.Reason.String(), Remedy: remedies[c.Reason], Partitions: c.Places}
+	for _, e := range c.Events[:min(len(c.Events), evidenceShown)] {
+		x.Evidence = append(x.Evidence, g.eventSentence(e))
+	}
+	switch c.Reason {
+	case DuplicateInstance, RefusedJoin:
+		x.explainRefusal(c)
+	case PollTimeout, PoisonRecord, MembersLeaving:
+		x.explainDepartures(g, c)
+	case RepeatedRejoins:
+		x.Summary = "Members keep asking for rebalances: " + g.streakText(g.History.Rejoins)
+	case RebalanceHeldUp:
+		x.explainWait(g.History.Wait)
+	case StalledPartition, HotPartition, SlowMember:
+		x.explainMemberLag(g, c)
+	default:
+		x.explainPartitions(g, c)
+	}
+	return x
+}
+
+func (x *Explanation) observe(format string, args ...any) {
+	x.Evidence = append(x.Evidence, fmt.Sprintf(format, args...))
+}
+
+func (x *Explanation) suggest(c shell.Command) { x.Commands = append(x.Commands, c.String()) }
+
+// explainPartitions covers the causes that follow from the offsets and the assignment alone.
+func (x *Explanation) explainPartitions(g *Group, c Cause) {
+	records, partitions := units.Plural(c.Records, "record"), units.Plural(len(c.Places), "partition")
+	switch c.Reason {
+	case DifferentSubscriptions:
+		x.Summary, x.Evidence = "The members subscribe to different topics, and nobody reads "+partitions, slices.Clone(g.subscriptions)
+		x.observe("These partitions have no owner, or an owner that does not subscribe to their topic.")
+	case NoMembers:
+		if !g.IsLagWhole() {
+			records = "at least " + records
+		}
+		x.Summary = "The group has no members: nobody reads " + records
+	case OpenTransaction:
+		x.Summary = "An open transaction holds back " + records
+		if c.By == nil {
+			x.observe("The transaction has just ended, or you may not describe it.")
+		} else {
+			x.observe("Transaction %s has been open for %s (%s).", c.By.Name, units.Millis(c.By.AgeMs), c.By.State)
+		}
+	case PendingOffsets:
+		x.Summary = "An open transaction has sent offsets for the group"
+		x.observe("The offsets take effect when %s commits. They have been pending for %s.", c.By.Name, units.Millis(c.By.AgeMs))
+	case PendingRevocation:
+		x.Summary = c.Member.label() + " has not released its revoked partitions"
+		if c.Member.ReleasingMs >= 0 {
+			x.observe("The new owner has waited for %s.", units.Millis(c.Member.ReleasingMs))
+		}
+	case Rebalancing:
+		x.Summary = "The group is rebalancing: " + records + " in partitions that have no owner yet"
+	case Unassigned:
+		x.Summary = "No member reads partitions with " + units.Plural(c.Records, "unread record")
+		x.suggest(shell.Holdfast("group offset-delete", g.Group).With("--topic", c.Places[0].Topic, "--dry-run"))
+	case Undiscovered:
+		x.Summary = "The members read the topic, but not its partitions with " + units.Plural(c.Records, "unread record")
+	case ExpiredUnread:
+		x.Summary = "Expired unread: " + units.Plural(c.Records, "offset") + " deleted before the group read them"
+	case BeyondEnd:
+		x.Summary = "The group has committed offsets beyond the end of " + partitions
+	case NoCommit:
+		x.Summary = "The group has committed nothing in " + partitions + " with records"
+	case NoAnswer:
+		x.Summary = "The lag of " + partitions + " is unknown"
+	}
+}
+
+func (m *Member) label() string {
+	return clienthistory.Client{ClientID: m.Client, Host: m.Host}.Label()
+}
+
+// PartitionsText formats sorted partitions as ranges, such as "orders/0–3, orders/7". Only the first few ranges are
+// listed.
+func PartitionsText(places []TopicPartition) string {
+	var runs []string
+	for len(places) > 0 {
+		first, n := places[0], 1
+		for n < len(places) && places[n] == (TopicPartition{Topic: first.Topic, Partition: first.Partition + int32(n)}) {
+			n++
+		}
+		run := first.label()
+		if n > 1 {
+			run += fmt.Sprintf("–%d", places[n-1].Partition)
+		}
+		runs, places = append(runs, run), places[n:]
+	}
+	return display.SomeNames(runs)
+}
+
+func (p TopicPartition) label() string {
+	return fmt.Sprintf("%s/%d", display.Clean(p.Topic), p.Partition)
+}

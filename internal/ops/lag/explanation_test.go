@@ -1,0 +1,126 @@
+package lag
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	history "holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/protocol/kafka"
+)
+
+func unchanged(p *PartitionLag) { p.UnchangedMs = 3_600_000 }
+
+// stableGroup returns a group in which each of the events has happened three times, 10 s apart.
+func stableGroup(p PartitionLag, events ...history.Event) *Group {
+	var groups history.Groups
+	now := kafka.Timestamp(7_200_000)
+	for range 3 {
+		for _, e := range events {
+			now += 10_000
+			e.Time, e.JoinedAt, e.ClientID, e.Host = now, now-8000, "app", "/h2"
+			groups.Add("g", e)
+		}
+	}
+	return &Group{Group: "my group", Type: Classic, State: "Stable", Members: []Member{{Member: "m", Client: "app", Host: "/h1"}},
+		Offsets: []PartitionLag{p}, History: new(groups.Report("g", now))}
+}
+
+func explained(g *Group) (names, text string) {
+	for _, c := range g.Causes() {
+		names, text = names+c.Reason.String(), text+fmt.Sprint(g.ExplainCause(c))
+	}
+	return names, text
+}
+
+func TestExplainCause_TellsIncidentsApart(t *testing.T) {
+	stuck, done := at(0, 90, unchanged), at(0, 100, unchanged)
+	crash, closed := history.Event{Kind: history.SessionTimeout}, history.Event{Kind: history.Left, MaxPollMs: 300_000, IsLast: true}
+	twin := func(of string) history.Event {
+		return history.Event{Kind: history.Refused, Code: kafka.ErrUnreleasedInstanceID, Other: history.Client{Member: of, Host: "/h1"}}
+	}
+	refused := history.Event{Kind: history.Refused, Code: kafka.ErrInconsistentGroupProtocol}
+	waiting := stableGroup(stuck)
+	waiting.History.Wait.ElapsedMs = 20_000
+	waiting.History.Wait.Add(history.Client{Member: "m"}, 0)
+	for name, c := range map[string]struct {
+		g           *Group
+		cause, text string
+	}{
+		"Java polls late": {stableGroup(stuck, history.Event{Kind: history.Left, ClientReason: "consumer poll timeout has expired."}),
+			"poll timeout", "leaving because they exceed"},
+		"librdkafka polls late":  {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "poll timeout", "possibly"},
+		"crashes at a record":    {stableGroup(stuck, crash), "possible poison record", "group seek 'my group' --topic t -p 0 --to 91"},
+		"closes at a record":     {stableGroup(stuck, closed), "possible poison record", "consume t -p 0 -o 90 -n 1"},
+		"crashes with progress":  {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
+		"stalled":                {stableGroup(stuck), "stalled partition", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
+		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "slow member", ""},
+		"hot":                    {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
+		"twins":                  {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
+		"refused":                {stableGroup(done, refused), "join refused", "(3 times)"},
+		"waiting":                {waiting, "rebalance held up", "(member m) has not rejoined"},
+		"a static restart":       {g: stableGroup(done, twin("gone"))},
+		"refused, then joined":   {g: stableGroup(done, refused, history.Event{Kind: history.Joined})},
+		"a scheduled job":        {g: stableGroup(done, closed)},
+		"an idle topic":          {g: stableGroup(done)},
+		"a record after a pause": {g: stableGroup(at(0, 99, unchanged, young))},
+	} {
+		if cause, text := explained(c.g); cause != c.cause || !strings.Contains(text, c.text) {
+			t.Errorf("%s: %q: %s", name, cause, text)
+		}
+	}
+}
+
+func TestMarkHot(t *testing.T) {
+	for counts, isHot := range map[[3]int64]bool{{900, 50, 50}: true, {900, 0, 0}: true, {600, 400, 0}: false, {9, 0, 0}: false} {
+		firsts, partitions := kadm.ListedOffsets{"t": {}}, []*PartitionLag{}
+		for i, n := range counts {
+			partitions = append(partitions, &PartitionLag{TopicPartition: TopicPartition{"t", int32(i)}, End: 5000})
+			firsts["t"][int32(i)] = kadm.ListedOffset{Offset: 5000 - n}
+		}
+		if markHot(partitions, firsts, 1); partitions[0].Hot != nil != isHot {
+			t.Errorf("%v: %+v", counts, partitions[0].Hot)
+		}
+	}
+}
+
+func TestCauses_OfDifferentSubscriptions(t *testing.T) {
+	// Member a subscribes to topic a, and member b to topic b. The keys are the owners of a/0, a/1 and b/0.
+	for owners, want := range map[[3]string]string{{"a", "b", ""}: "a/1, b/0", {"a", "a", "b"}: ""} {
+		g, d := &Group{Type: Classic, State: "Stable"}, groupDescription{}
+		d.ProtocolType, d.State = "consumer", "Stable"
+		for _, name := range []string{"a", "b"} {
+			g.Members = append(g.Members, Member{Member: name})
+			d.Members = append(d.Members, kmsg.DescribeGroupsResponseGroupMember{MemberID: name,
+				ProtocolMetadata: (&kmsg.ConsumerMemberMetadata{Topics: []string{name}}).AppendTo(nil)})
+		}
+		for i, p := range []TopicPartition{{"a", 0}, {"a", 1}, {"b", 0}} {
+			g.Offsets = append(g.Offsets, PartitionLag{TopicPartition: p, Member: owners[i]})
+		}
+		g.compareSubscriptions(d)
+		got := ""
+		for _, c := range g.Causes() {
+			got += PartitionsText(c.Places)
+		}
+		if got != want {
+			t.Errorf("%q: nobody reads %q", owners, got)
+		}
+	}
+}
+
+func FuzzApplyHistory(f *testing.F) {
+	f.Add(`{"events":[{"event":"refused","client":"\u001b[2J","detail":"\n","client_reason":"\n","other":{"host":"\n"}}]}`)
+	f.Add(`{"departures":[{"event":"\n"},{}],"rejoins":{"count":1},"wait":{"count":1,"elapsed_ms":99999,"members":[{"member":"\n"}]}}`)
+	f.Fuzz(func(t *testing.T, encoded string) {
+		g := stableGroup(at(0, 90))
+		if g.applyHistory([]byte(encoded)) != nil {
+			return
+		}
+		if _, text := explained(g); strings.ContainsAny(text, "\x1b\n") {
+			t.Errorf("%q", text)
+		}
+	})
+}

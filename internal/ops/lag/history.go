@@ -1,0 +1,90 @@
+package lag
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// FindHistory does what FindMissed does, and also sets History. History stays nil if the coordinator keeps none, as
+// with Apache Kafka or Holdfast 0.4.
+func (s Source) FindHistory(ctx context.Context, list []Group) []FailedLookup {
+	return s.describeWithTags(ctx, list, wire.MissedTag, wire.HistoryTag)
+}
+
+func (g *Group) applyHistory(encoded []byte) error {
+	if len(encoded) == 0 || g.IsShare() {
+		return nil
+	}
+	var r clienthistory.Report
+	if err := json.Unmarshal(encoded, &r); err != nil {
+		return fmt.Errorf("the coordinator's history of the group cannot be read: %w", err)
+	}
+	for i := range g.Offsets {
+		p := &g.Offsets[i]
+		p.UnchangedMs = r.UnchangedMs[p.Topic][p.Partition]
+	}
+	r.UnchangedMs, g.History = nil, &r
+	return nil
+}
+
+// eventsWithin returns the group's events of the given kinds that are younger than `age`, newest first.
+func (g *Group) eventsWithin(age time.Duration, kinds ...clienthistory.Kind) (list []clienthistory.Event) {
+	if g.History == nil {
+		return nil
+	}
+	for _, e := range slices.Backward(g.History.Events) {
+		if slices.Contains(kinds, e.Kind) && int64(g.History.Now-e.Time) < age.Milliseconds() {
+			list = append(list, e)
+		}
+	}
+	return list
+}
+
+// LastRefusal returns a sentence about the latest refused join, or "". It may explain why a group does not exist.
+func (g *Group) LastRefusal() string {
+	if refused := g.eventsWithin(refusalAge, clienthistory.Refused); len(refused) > 0 {
+		return g.eventSentence(refused[0])
+	}
+	return ""
+}
+
+func (g *Group) eventSentence(e clienthistory.Event) string {
+	return fmt.Sprintf("%s ago, %s.", units.Millis(int64(g.History.Now-e.Time)), EventText(e))
+}
+
+// EventText says who did what in an event. The result is one line that is safe to print.
+func EventText(e clienthistory.Event) string {
+	text := e.Label()
+	if e.Kind == clienthistory.ByCoordinator {
+		text = "the coordinator"
+	}
+	text += " " + e.Kind.Phrase()
+	if e.Kind == clienthistory.Left && e.JoinedAt > 0 {
+		text += " after " + units.Millis(int64(e.Time-e.JoinedAt))
+	}
+	if e.Code != kafka.ErrNone {
+		text += " with " + e.Code.String()
+	}
+	if e.Repeats > 0 {
+		text += fmt.Sprintf(" (%d times)", e.Repeats+1)
+	}
+	if e.Detail != "" {
+		text += ": " + display.Clean(e.Detail)
+	}
+	if e.Other != (clienthistory.Client{}) {
+		text += " (" + e.Other.Label() + ")"
+	}
+	if e.ClientReason != "" {
+		text += fmt.Sprintf("; the client says %q", e.ClientReason)
+	}
+	return text
+}
