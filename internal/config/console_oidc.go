@@ -126,13 +126,9 @@ func (o *ConsoleOIDC) requireClaims(v Value) *ValueError {
 	refuse := func(cause string) *ValueError {
 		return &ValueError{Key: OIDCClaimsKey, Value: clip(v.Text), Cause: cause}
 	}
-	switch {
-	case !o.UsesIDToken && len(v.List) > 0:
+	if !o.UsesIDToken && len(v.List) > 0 {
 		return refuse("the claims would not be checked, because the console uses access tokens; set " + OIDCIDTokenKey +
 			"=true, or remove this setting")
-	case o.UsesIDToken && len(v.List) == 0 && isGoogle(o.Tokens.Issuer):
-		return refuse("the issuer is Google, so every Google account could log in to the console; require your organization's " +
-			"domain, as in hd=example.com")
 	}
 	o.RequiredClaims = map[string][]string{}
 	for _, pair := range v.List {
@@ -141,6 +137,12 @@ func (o *ConsoleOIDC) requireClaims(v Value) *ValueError {
 			return refuse("expected NAME=VALUE separated by commas, such as hd=example.com,hd=example.org")
 		}
 		o.RequiredClaims[name] = append(o.RequiredClaims[name], value)
+	}
+	// Any Google account can satisfy the other claims, such as email_verified.
+	limitsAccounts := o.RequiredClaims["hd"] != nil || o.RequiredClaims["email"] != nil || o.RequiredClaims["sub"] != nil
+	if o.UsesIDToken && isGoogle(o.Tokens.Issuer) && !limitsAccounts {
+		return refuse("the issuer is Google, so every Google account could log in to the console; require your organization's " +
+			"domain, as in hd=example.com")
 	}
 	return nil
 }

@@ -41,6 +41,7 @@ func TestConsoleOIDC_Settings(t *testing.T) {
 
 const (
 	useIDToken   = "admin.console.oidc.use.id.token=true"
+	anyVerified  = "admin.console.oidc.required.claims=email_verified=true"
 	googleIssuer = "sasl.oauthbearer.expected.issuer=https://accounts.google.com"
 )
 
@@ -66,6 +67,7 @@ func TestConsoleOIDC_Refusals(t *testing.T) {
 		oidc + "required.claims=hd=example.com":                               "would not be checked",
 		useIDToken + " " + oidc + "required.claims=hd=":                       "NAME=VALUE",
 		useIDToken + " " + googleIssuer:                                       "every Google account",
+		useIDToken + " " + googleIssuer + " " + anyVerified:                   "every Google account",
 		oidc + "parameters=audience":                                          "NAME=VALUE",
 		oidc + "parameters=a=1,a=2":                                           "each name once",
 		oidc + "parameters=state=1":                                           "controls this parameter",

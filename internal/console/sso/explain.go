@@ -157,7 +157,8 @@ func explainRefusedIDToken(settings *config.ConsoleOIDC, token string, err error
 	case errors.Is(err, login.ErrRequiredClaim):
 		advice = "Log in with your organization's account, or ask an administrator to check " + config.OIDCClaimsKey
 	case errors.Is(err, login.ErrUnverifiedEmail):
-		advice = "Verify your address at the provider, or ask an administrator to change sasl.oauthbearer.sub.claim.name"
+		advice = "Verify your address at the provider, or ask an administrator to check sasl.oauthbearer.sub.claim.name and " +
+			config.OIDCClaimsKey
 	case errors.Is(err, login.ErrUnknownKey):
 		advice = keyAdvice
 	case unverifiedClaims(token)[settings.Tokens.UserClaim] == nil:

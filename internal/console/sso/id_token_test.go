@@ -79,7 +79,7 @@ func TestIDToken_RenewalNeedsASignedTokenOfTheSameAccount(t *testing.T) {
 	wantError(t, err, "no new ID token")
 }
 
-func TestIDToken_AnUnverifiedAddressMattersOnlyAsItsUserName(t *testing.T) {
+func TestIDToken_AnUnverifiedAddressIsRefusedAsAUserName(t *testing.T) {
 	f := newIDTokenFixture(t)
 	f.o.Settings.Tokens.UserClaim = "preferred_username"
 	f.issueIDToken(claims{"email_verified": false, "preferred_username": "alice"})
@@ -91,6 +91,15 @@ func TestIDToken_AnUnverifiedAddressMattersOnlyAsItsUserName(t *testing.T) {
 	f.o.Settings.UsesIDToken, f.o.Settings.Tokens.UserClaim = false, "email"
 	f.provider.Behave(behavior{AccessToken: claims{"email": "alice@example.com", "email_verified": false}})
 	f.logIn()
+}
+
+func TestIDToken_ARequiredAddressMustBeVerified(t *testing.T) {
+	f := newIDTokenFixture(t)
+	f.o.Settings.Tokens.UserClaim, f.o.Settings.RequiredClaims = "sub", map[string][]string{"email": {"alice@example.com"}}
+	f.logIn()
+	f.issueIDToken(claims{"email_verified": false})
+	_, err := f.finish(f.begin())
+	wantError(t, err, "not verified")
 }
 
 func TestIDToken_SuppliesANameThatTheAccessTokenLacks(t *testing.T) {

@@ -15,6 +15,7 @@ const displayNameBytesMax = 64
 func DisplayNameOf(claims map[string]any, user kafka.Principal) string {
 	for _, claim := range []string{"name", "preferred_username", "email"} {
 		name, _ := claims[claim].(string)
+		name = strings.ReplaceAll(name, "`", "'") // In a finding, backticks mark a command that the operator should run.
 		name = strings.Join(strings.FieldsFunc(name, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
 		if principalOf(name) == user {
 			break

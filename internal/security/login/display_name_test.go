@@ -10,6 +10,7 @@ import (
 func TestDisplayNameOf(t *testing.T) {
 	for want, claims := range map[string]map[string]any{
 		"Ann Lee":               {"name": " Ann\n\u202e\u00a0Lee", "preferred_username": "ann"},
+		"Run 'this'":            {"name": "Run `this`"},
 		"ann":                   {"name": 7, "preferred_username": "ann", "email": "ann@example.com"},
 		"ann@example.com":       {"name": " ", "email": "ann@example.com"},
 		"":                      {"preferred_username": "7f"},

@@ -13,7 +13,7 @@ import (
 // These errors refuse the account behind a valid ID token.
 var (
 	ErrRequiredClaim   = errors.New("a required claim is missing or has another value")
-	ErrUnverifiedEmail = errors.New("the user name is an e-mail address that the provider has not verified (email_verified)")
+	ErrUnverifiedEmail = errors.New("the login depends on an e-mail address that the provider has not verified (email_verified)")
 )
 
 // ForConsole returns the rules for the token that identifies a user of the console. Those are the listener's rules r,
@@ -45,7 +45,8 @@ func (r *TokenRules) checkIDToken(claims map[string]any, user string) error {
 	// Cognito writes email_verified as a string.
 	email, _ := claims["email"].(string)
 	verified, isStated := claims["email_verified"]
-	if (r.UserClaim == "email" || isStated && strings.EqualFold(user, email)) && fmt.Sprint(verified) != "true" {
+	reliesOnEmail := r.UserClaim == "email" || r.idToken.RequiredClaims["email"] != nil
+	if (reliesOnEmail || isStated && strings.EqualFold(user, email)) && fmt.Sprint(verified) != "true" {
 		return ErrUnverifiedEmail
 	}
 	return nil
