@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/coordinator/clienthistory"
@@ -52,7 +53,8 @@ func (g *Group) eventsWithin(age time.Duration, kinds ...clienthistory.Kind) (li
 // LastRefusal returns a sentence about the latest refused join, or "". It may explain why a group does not exist.
 func (g *Group) LastRefusal() string {
 	if refused := g.eventsWithin(refusalAge, clienthistory.Refused); len(refused) > 0 {
-		return g.eventSentence(refused[0])
+		// The sentence quotes the client, and becomes part of an error, in which backticks mark a command to run.
+		return strings.ReplaceAll(g.eventSentence(refused[0]), "`", "'")
 	}
 	return ""
 }
