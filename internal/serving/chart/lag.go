@@ -17,7 +17,12 @@ const (
 	Unknown = -1
 	// absent means that this broker did not coordinate the group, or that the group had no offsets in the topic.
 	absent = -2
+	// atLeastZero is AtLeast(0). Lower values stand for greater lags.
+	atLeastZero = -3
 )
+
+// AtLeast encodes a lag that omits partitions. The result is negative, so brokers of older versions read it as unknown.
+func AtLeast(lag int64) int64 { return atLeastZero - lag }
 
 // LagLog holds the lag of the groups that one broker coordinates or has coordinated. It stores only the changes. The
 // zero value is ready to use.

@@ -64,6 +64,8 @@ type Point struct {
 	BytesOut   float64 `json:"bytes_out,omitzero"`
 	RecordsIn  float64 `json:"records_in,omitzero"`
 	Lag        float64 `json:"lag,omitzero"`
+	// OmitsPartitions is true if Lag is a lower bound, because the group had no offset in a partition with records.
+	OmitsPartitions bool `json:"omits_partitions,omitzero"`
 }
 
 // Report is the chart of one topic or group for the whole cluster.
@@ -84,7 +86,7 @@ type Part struct {
 	IsFull    bool       `json:"full,omitzero"`
 }
 
-// TopicLag is the lag of a group in one topic at each step. A value may be Unknown or absent.
+// TopicLag is the lag of a group in one topic at each step. A value may be Unknown, absent, or a result of AtLeast.
 type TopicLag struct {
 	Topic  kafka.TopicID `json:"topic"`
 	Values []float32     `json:"values"`
@@ -137,8 +139,9 @@ func MergeLag(now time.Time, parts map[kafka.BrokerID]Part, isVisible func(kafka
 		visible := slices.DeleteFunc(slices.Clone(part.Lag), func(t TopicLag) bool { return !isVisible(t.Topic) })
 		for i := range r.Points {
 			// The old and the new coordinator can both have a value for the step in which the group moved.
-			if lag, known := sumLag(visible, part.index(i, now)); known {
+			if lag, known, omits := sumLag(visible, part.index(i, now)); known {
 				r.Points[i].Lag, r.Points[i].IsComplete = max(r.Points[i].Lag, lag), true
+				r.Points[i].OmitsPartitions = r.Points[i].OmitsPartitions || omits
 			}
 		}
 	}
@@ -146,17 +149,19 @@ func MergeLag(now time.Time, parts map[kafka.BrokerID]Part, isVisible func(kafka
 }
 
 // sumLag adds up the values at one index. The sum is known if there is a value, and no value is Unknown.
-func sumLag(topics []TopicLag, at int) (sum float64, known bool) {
+func sumLag(topics []TopicLag, at int) (sum float64, known, omitsPartitions bool) {
 	for _, t := range topics {
 		switch {
 		case at < 0 || at >= len(t.Values) || t.Values[at] == absent:
+		case t.Values[at] <= atLeastZero:
+			sum, known, omitsPartitions = sum+atLeastZero-float64(t.Values[at]), true, true
 		case t.Values[at] < 0:
-			return 0, false
+			return 0, false, false
 		default:
 			sum, known = sum+float64(t.Values[at]), true
 		}
 	}
-	return sum, known
+	return sum, known, omitsPartitions
 }
 
 // withoutYoungStep drops the current step while the brokers have not measured it yet, so that it is not drawn as a gap.

@@ -187,27 +187,8 @@ func (s *Service) sample(ctx context.Context, now time.Time) (hasUnknown bool) {
 		defer s.mu.Unlock()
 		s.lag.Set(now, name, lags)
 	}
-	idOf := func(p group.Position) kafka.TopicIDPartition {
-		return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}
-	}
-	wanted := map[kafka.TopicIDPartition]struct{}{}
-	s.o.EachGroup(func(_ string, offsets []group.Position) {
-		for _, p := range offsets {
-			wanted[idOf(p)] = struct{}{}
-		}
-	})
-	ends := s.o.HighWatermarks(ctx, slices.Collect(maps.Keys(wanted)))
-	s.o.EachGroup(func(name string, offsets []group.Position) {
-		lags := topicLags{}
-		for _, p := range offsets {
-			if end, known := ends[idOf(p)]; known {
-				lags.add(p.TopicID, int64(max(end-p.Offset, 0)))
-			} else {
-				lags.add(p.TopicID, chart.Unknown)
-			}
-		}
-		set(name, lags)
-	})
+	ends, written := s.endsOfConsumedTopics(ctx)
+	s.o.EachGroup(func(name string, offsets []group.Position) { set(name, lagsOf(offsets, ends, written)) })
 	shares := map[string]topicLags{}
 	for _, x := range s.o.ShareLags(ctx) {
 		if shares[x.Group] == nil {
@@ -219,4 +200,54 @@ func (s *Service) sample(ctx context.Context, now time.Time) (hasUnknown bool) {
 		set(name, lags)
 	}
 	return hasUnknown
+}
+
+type highWatermarks = map[kafka.TopicIDPartition]kafka.Offset
+
+// endsOfConsumedTopics returns the high watermarks of the topics in which a group has committed an offset. `written`
+// counts the partitions of each topic that are not known to be empty.
+func (s *Service) endsOfConsumedTopics(ctx context.Context) (ends highWatermarks, written map[kafka.TopicID]int) {
+	wanted, written := map[kafka.TopicIDPartition]struct{}{}, map[kafka.TopicID]int{}
+	s.o.EachGroup(func(_ string, offsets []group.Position) {
+		for _, p := range offsets {
+			wanted[kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}], written[p.TopicID] = struct{}{}, 0
+		}
+	})
+	image := s.o.Image()
+	for id := range written {
+		if t := image.TopicByID(id); t != nil {
+			for i := range t.Partitions {
+				wanted[kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}] = struct{}{}
+			}
+		}
+	}
+	ends = s.o.HighWatermarks(ctx, slices.Collect(maps.Keys(wanted)))
+	for p := range wanted {
+		if end, known := ends[p]; !known || end > 0 {
+			written[p.TopicID]++
+		}
+	}
+	return ends, written
+}
+
+// lagsOf returns a group's lag in each topic. The lag is a lower bound if the group lacks an offset in a written partition.
+func lagsOf(offsets []group.Position, ends highWatermarks, written map[kafka.TopicID]int) topicLags {
+	lags, counted := topicLags{}, map[kafka.TopicID]int{}
+	for _, p := range offsets {
+		end, known := ends[kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}]
+		if !known {
+			lags.add(p.TopicID, chart.Unknown)
+			continue
+		}
+		lags.add(p.TopicID, int64(max(end-p.Offset, 0)))
+		if end > 0 {
+			counted[p.TopicID]++
+		}
+	}
+	for topic, lag := range lags {
+		if lag != chart.Unknown && counted[topic] < written[topic] {
+			lags[topic] = chart.AtLeast(lag)
+		}
+	}
+	return lags
 }

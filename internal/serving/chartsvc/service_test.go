@@ -61,3 +61,26 @@ func TestLag_IsSampledOnlyAfterActivity(t *testing.T) {
 		run("isolated", nil, 0, 0, -2)
 	})
 }
+
+func TestLag_IsALowerBoundWithoutAnOffsetInAWrittenPartition(t *testing.T) {
+	behind, caughtUp, empty := group.Position{Offset: 3}, group.Position{Offset: 5}, group.Position{}
+	caughtUp.Partition, empty.Partition = 1, 2
+	s := New(Options{Clock: clock.Real{}, Image: meta.Empty, ShareLags: func(context.Context) []ShareLag { return nil },
+		EachGroup: func(visit func(string, []group.Position)) {
+			visit("all", []group.Position{behind, caughtUp, empty})
+			visit("all written", []group.Position{behind, caughtUp})
+			visit("some", []group.Position{behind, empty})
+		},
+		HighWatermarks: func(context.Context, []kafka.TopicIDPartition) highWatermarks {
+			return highWatermarks{{}: 10, {Partition: 1}: 5, {Partition: 2}: 0}
+		}})
+	now := s.now()
+	s.sample(t.Context(), now)
+	s.lag.EndSample(now)
+	for name, omits := range map[string]bool{"all": false, "all written": false, "some": true} {
+		report := chart.MergeLag(now, map[kafka.BrokerID]chart.Part{1: s.lag.Part(now, name)}, func(kafka.TopicID) bool { return true })
+		if got := report.Points[chart.Steps-1]; got.Lag != 7 || got.OmitsPartitions != omits {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
