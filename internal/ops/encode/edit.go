@@ -72,6 +72,26 @@ func (p *Part) Encode(ctx context.Context, in Input) (Stored, error) {
 	return out, err
 }
 
+// WithOwnSchema encodes the edited JSON of a key or value with the schema of the original, whether or not a subject has that
+// schema. The schema id stays where the original has it. Of the options, only Registry, Clock and Name are used.
+func WithOwnSchema(ctx context.Context, o PartOptions, original Stored, document []byte) (_ []byte, err error) {
+	p := &Part{PartOptions: PartOptions{Name: o.Name, Notify: func(string, ...any) {}},
+		reader: decode.New(decode.Options{Clock: o.Clock, Registry: o.Registry}).Stream(decode.Limits{})}
+	was, parsed := read(ctx, p.reader, original, false)
+	if parsed == nil {
+		return nil, fmt.Errorf("the original %s cannot be decoded: %s", o.Name, cmp.Or(was.Reason(), "it has no usable schema"))
+	}
+	if p.Default, err = New(ctx, o.Registry, Target{Version: schemalookup.Version{ID: was.ID}}); err != nil {
+		return nil, fmt.Errorf("the %s cannot be encoded: %w", o.Name, err)
+	}
+	if was.Format == decode.JSON { // Such a document is only validated, and is stored as it is.
+		_, err := p.Default.Encode(document, "")
+		return slices.Concat(original.Data[:len(original.Data)-len(original.payload())], document), p.misfit(p.Default, err)
+	}
+	out, err := p.Encode(ctx, Input{Stored: original, Decoded: document, Schema: recordjson.Schema{Format: was.Format}})
+	return out.Data, err
+}
+
 // warnOfRounding warns of a new number that the editing tool has probably rounded. It may also be exact, so it is not refused.
 func (p *Part) warnOfRounding(ctx context.Context, e *edit, out Stored) {
 	numbers := slices.DeleteFunc(numerals(e.document), func(v *jsonin.Value) bool { return !looksRounded(v) })

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -25,6 +26,9 @@ type Filter struct {
 	Header Text
 	// Committed excludes the records that a read_committed consumer would not receive.
 	Committed bool
+	// Before, if not zero, excludes records with this timestamp or a later one. It does not shorten the scan, because
+	// timestamps need not rise with the offsets.
+	Before time.Time
 }
 
 // Text holds the alternative byte strings that a search term may mean. It is nil for an empty term.
@@ -118,7 +122,7 @@ func (t Text) isInHeader(name, value []byte) bool {
 
 // IsSet reports whether the filter has any condition, so that it can exclude records.
 func (f *Filter) IsSet() bool {
-	return f.Key != nil || f.Value != nil || f.Field != nil || f.Header != nil || f.Committed
+	return f.Key != nil || f.Value != nil || f.Field != nil || f.Header != nil || f.Committed || !f.Before.IsZero()
 }
 
 func (f *Filter) matchesBatch(b *batch) bool {
@@ -136,7 +140,7 @@ const (
 
 // evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not decide the match.
 func (f *Filter) evaluate(d *decodePass, s *rawRecord) match {
-	if !f.matchesHeaders(s) {
+	if !f.Before.IsZero() && int64(s.Timestamp) >= f.Before.UnixMilli() || !f.matchesHeaders(s) {
 		return no
 	}
 	key := yes
