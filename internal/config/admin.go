@@ -51,6 +51,7 @@ func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	}
 	b.AdminListen, b.AdminTLS, b.AdminPlain = endpoint.Listen, endpoint.TLS, endpoint.AllowsCleartext
 	b.AdminConsole = v["admin.console"].Text
+	b.AdminConsoleName = v["admin.console.cluster.name"].Text
 	b.AdminConsoleHosts = v["admin.console.hosts"].List
 	b.AdminConsolePath = strings.TrimSuffix(v["admin.console.path"].Text, "/")
 	return nil

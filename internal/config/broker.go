@@ -65,6 +65,7 @@ type Doors struct {
 	AdminPlain          bool         // it takes passwords in the clear, from everywhere
 	AdminConsole        string       // who gets the console: auto, loopback, all or off
 	AdminConsoleHosts   []string     // more names that browsers may call it by
+	AdminConsoleName    string       // the name that it shows for the cluster; empty: the cluster id
 	AdminConsolePath    string       // under which browsers see it, such as /holdfast; empty: at the root
 	ConsoleOIDC         *ConsoleOIDC // single sign-on in the console; nil: off
 	AdminProfiles       string       // who gets profiles: loopback, all or off

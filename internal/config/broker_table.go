@@ -83,6 +83,8 @@ var brokerTable = []Key{
 	{Name: "admin.console", Type: String, Default: "auto", Rule: oneOf("auto", "loopback", "all", "off"), Importance: Medium,
 		Doc: "Who may open the web console on admin.listen: browsers on this machine, everybody or nobody. " +
 			"auto is all while security.mode is enforce; otherwise it needs a link from `holdfast console`, or a login on this machine."},
+	{Name: "admin.console.cluster.name", Type: String, Importance: Low,
+		Doc: "A name for the cluster, such as production, which the console shows on every page, also before the login."},
 	{Name: "admin.console.hosts", Type: List, Importance: Low,
 		Doc: "More host names by which browsers may open the console, separated by commas. IP addresses, localhost " +
 			"and the names in advertised.listeners and admin.listen always work."},

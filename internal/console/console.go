@@ -38,7 +38,8 @@ type PageSet struct {
 // Link is a titled URL, which is rendered as a hyperlink, a tab or a button.
 type Link struct {
 	Title, URL string
-	Class      string // Class is the CSS class of a button: "primary" or "danger".
+	Class      string    // Class is the CSS class of a button: "primary" or "danger".
+	If         Condition // If, unless it is nil, decides whether the link is offered.
 }
 
 // Options holds the dependencies and pages of a Console. All fields are required.
@@ -84,12 +85,13 @@ var frameHTML string
 // last.
 var (
 	navOrder = []string{"/", "/topics", "/groups", "/transactions", "/brokers", "/users", "/moves", "/mirrors", "/backups"}
-	tabOrder = []string{"/records", "/partitions", "/traffic", "/settings"}
+	tabOrder = []string{"/records", "/consumers", "/partitions", "/traffic", "/settings"}
 )
 
 // New returns a Console that serves the given pages. It panics if a template is malformed.
 func New(o Options) *Console {
-	c := &Console{o: o, frame: parse(PageSet{}), prefix: pathPrefix(o.Config.AdminConsolePath)}
+	c := &Console{o: o, prefix: pathPrefix(o.Config.AdminConsolePath)}
+	c.frame = c.parse(PageSet{})
 	c.urlRewriter = c.prefix.htmlRewriter()
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.sessions = sessions{clock: o.Env.Clock, rand: o.Env.Rand}
@@ -98,7 +100,7 @@ func New(o Options) *Console {
 	mux := http.NewServeMux()
 	var style strings.Builder
 	for _, f := range o.PageSets {
-		templates := parse(f)
+		templates := c.parse(f)
 		for pattern, handler := range f.Routes {
 			mux.Handle(pattern, c.page(templates, handler))
 		}
@@ -119,9 +121,10 @@ func New(o Options) *Console {
 }
 
 // parse parses the templates of a PageSet together with the shared templates in frame.html.
-func parse(f PageSet) *template.Template {
-	urls := template.FuncMap{"topicURL": TopicURL, "groupURL": GroupURL, "brokerURL": BrokerURL}
-	t := template.Must(template.New("").Funcs(web.Funcs()).Funcs(urls).Funcs(f.Funcs).Parse(frameHTML))
+func (c *Console) parse(f PageSet) *template.Template {
+	shared := template.FuncMap{"topicURL": TopicURL, "groupURL": GroupURL, "brokerURL": BrokerURL,
+		"clusterName": func() string { return c.o.Config.AdminConsoleName }}
+	t := template.Must(template.New("").Funcs(web.Funcs()).Funcs(shared).Funcs(f.Funcs).Parse(frameHTML))
 	if f.SharedTemplates != nil {
 		t = template.Must(t.ParseFS(f.SharedTemplates, "*.html"))
 	}

@@ -36,6 +36,7 @@
 //	value_size.go    estimating the memory size of a cached value
 //	request.go       the Request that a page handler receives
 //	permissions.go   what the user may do, for pages that ask before they act
+//	offers.go        hiding the links that would lead to a refusal
 //	page.go          rendering a page into the layout of frame.html
 //	notices.go       one-time messages shown after a form was submitted
 //	refresh.go       how often live pages are refreshed

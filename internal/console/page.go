@@ -99,7 +99,7 @@ func (r *Request) Render(p Page) error {
 		l.Live = r.console.refreshes.grant(r.console.o.Env.Clock.Now(), l.Live)
 	}
 	l.Nav, l.Crumbs = r.navigation(p)
-	l.Tabs = r.tabs(p)
+	l.Tabs, l.Actions = r.tabs(p), r.offered(p.Actions)
 	r.releaseSlot()
 	r.console.write(r.w, cmp.Or(p.Status, http.StatusOK), "layout", l)
 	return nil
@@ -121,7 +121,7 @@ func (r *Request) navigation(p Page) (nav []navItem, crumbs []Link) {
 	if p.Topic != "" {
 		section = "/topics"
 	}
-	for _, l := range r.console.nav {
+	for _, l := range r.offered(r.console.nav) {
 		nav = append(nav, navItem{Link: l, Icon: cmp.Or(l.URL[strings.LastIndex(l.URL, "/")+1:], "overview"), Current: l.URL == section})
 		if l.URL == section && r.URL.Path != section {
 			crumbs = append(crumbs, l)
@@ -136,11 +136,11 @@ func (r *Request) navigation(p Page) (nav []navItem, crumbs []Link) {
 // tabs returns the tabs of a page. The tab whose URL is the longest prefix of the request URL is marked as current.
 func (r *Request) tabs(p Page) (tabs []navItem) {
 	if p.Topic != "" {
-		for _, l := range r.console.tabs {
+		for _, l := range r.offered(r.console.tabs) {
 			tabs = append(tabs, navItem{Link: Link{Title: l.Title, URL: TopicURL(p.Topic) + l.URL}})
 		}
 	}
-	for _, l := range p.Tabs {
+	for _, l := range r.offered(p.Tabs) {
 		tabs = append(tabs, navItem{Link: l})
 	}
 	best, here := -1, r.URL.RequestURI()

@@ -11,7 +11,7 @@ import (
 type pathPrefix string
 
 // urlAttributes lists the HTML attributes whose values are console URLs.
-var urlAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link"}
+var urlAttributes = []string{"href", "src", "action", "formaction", "data-stream", "data-resume", "data-copy-link", "data-copy-from"}
 
 // PublicPath returns the path under which browsers reach a console URL. Only URLs outside of HTML and redirects need it.
 func (r *Request) PublicPath(url string) string { return string(r.console.prefix) + url }

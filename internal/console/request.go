@@ -175,14 +175,6 @@ const (
 // IsLarge reports whether the cluster has too many partitions to query all of them in one request.
 func (r *Request) IsLarge() bool { return r.entry.Large }
 
-// TopicCount returns the number of topics that the user may describe. The result is cached.
-func (r *Request) TopicCount() (int, error) {
-	return CachedWhileUnchanged(r, "topic count", clusterInfoTTL, func(ctx context.Context) (n int, err error) {
-		err = ops.EachTopic(ctx, r.Conn.Client.SeedBrokers()[0], func(*kmsg.MetadataResponseTopic) { n++ })
-		return n, err
-	})
-}
-
 // SeesCluster reports whether the user may describe the cluster. The check does not cause a denial in the audit
 // log.
 func (r *Request) SeesCluster() bool {

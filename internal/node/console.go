@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/login"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
@@ -150,6 +151,9 @@ func sameCertMapping(l config.Listener, own *config.TLS) bool {
 	}
 	return reflect.DeepEqual(l.TLS.Truststore, own.Truststore) && reflect.DeepEqual(l.TLS.Users, own.Users)
 }
+
+// Allows implements admin.Host.
+func (h consoleHost) Allows(q access.Request) bool { return h.n.built.Load() && h.n.api.WouldAllow(q) }
 
 // Dial implements admin.Host. It connects only to members of the cluster.
 func (h consoleHost) Dial(_ context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {

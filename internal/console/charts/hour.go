@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/web"
+	"holdfast/internal/ops/lag"
 	"holdfast/internal/serving/chart"
 	"holdfast/internal/serving/report"
 )
@@ -52,15 +53,28 @@ func trafficOf(report chart.Report, err error) Hour {
 	return h
 }
 
-// Lag returns the chart of a group's lag in the topics that the user may describe. The chart ends with `current`, the
-// lag that the page shows, which is negative if it is unknown. Lag does not wait for a slow broker.
-func Lag(r *console.Request, group string, current int64) Hour {
-	q := chart.Query{IsGroup: true, Name: group}
+// Lag returns the chart of a group's lag in the topics that the user may describe. The chart ends with the lag in g,
+// which the page shows. Lag does not wait for a slow broker.
+func Lag(r *console.Request, g *lag.Group) Hour {
+	q := chart.Query{IsGroup: true, Name: g.Group}
 	report, err := console.CachedIfReady(r, q.Encode(), RefreshEvery, loader(r, q))
-	last := chart.Point{Time: r.Conn.Clock.Now().Unix(), IsComplete: current >= 0, Lag: float64(max(current, 0))}
-	points := slices.DeleteFunc(slices.Clone(report.Points), func(p chart.Point) bool { return p.Time >= last.Time })
-	return Hour{Notes: notesOf(report, err), Plots: []Plot{plotOf(Plot{ID: "lag", Title: "Lag", Unit: Records}, append(points, last),
-		series{"Records", func(p chart.Point) float64 { return p.Lag }})}}
+	last := chart.Point{Time: r.Conn.Clock.Now().Unix(), IsComplete: g.Lag >= 0, Lag: float64(max(g.Lag, 0))}
+	if !g.IsLagWhole() && !g.IsLagAtMost() && g.LeastLag > 0 {
+		last.Lag, last.OmitsPartitions = float64(g.LeastLag), true
+	}
+	points := append(slices.DeleteFunc(slices.Clone(report.Points), func(p chart.Point) bool { return p.Time >= last.Time }), last)
+	h, isDashed := Hour{Notes: notesOf(report, err)}, false
+	for i, p := range points {
+		// The brokers do not mark every such point: they know nothing of a topic in which the group has no offset at all.
+		points[i].OmitsPartitions = p.OmitsPartitions || p.IsComplete && g.HasUnstarted
+		isDashed = isDashed || points[i].OmitsPartitions
+	}
+	if isDashed {
+		h.Notes = append(h.Notes, "A dashed line is a lower bound: it omits partitions that have no committed offset or do not answer.")
+	}
+	h.Plots = []Plot{plotOf(Plot{ID: "lag", Title: "Lag", Unit: Records}, points,
+		series{"Records", func(p chart.Point) float64 { return p.Lag }})}
+	return h
 }
 
 func notesOf(report chart.Report, err error) []string {
@@ -83,6 +97,7 @@ type series struct {
 }
 
 // plotOf adds lines to a plot. An incomplete point is a gap in each line, and a lower bound unless its value is 0.
+// A point that omits partitions is always a lower bound.
 func plotOf(plot Plot, points []chart.Point, lines ...series) Plot {
 	var times []float64
 	for _, p := range points {
@@ -93,9 +108,9 @@ func plotOf(plot Plot, points []chart.Point, lines ...series) Plot {
 		newest := plot.Unit.Format(math.NaN())
 		for _, p := range points {
 			exact, least := math.NaN(), math.NaN()
-			if p.IsComplete {
+			if p.IsComplete && !p.OmitsPartitions {
 				exact = line.value(p)
-			} else if line.value(p) > 0 {
+			} else if line.value(p) > 0 || p.OmitsPartitions {
 				least = line.value(p)
 			}
 			columns[i], columns[len(lines)+i] = append(columns[i], exact), append(columns[len(lines)+i], least)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/resend"
+	"holdfast/internal/security/access"
 )
 
 // These constants limit the members shown on a group's page, and the partitions that are read to explain its lag.
@@ -93,14 +94,16 @@ func showGroup(r *console.Request) error {
 		v.LargestLag = max(v.LargestLag, p.Lag)
 	}
 	v.Positions, v.Pager = console.Paginate(r, positions)
-	v.Chart = charts.Lag(r, name, e.Lag)
+	v.Chart = charts.Lag(r, &e.Group)
 	query := "?name=" + url.QueryEscape(name)
 	template := "group"
-	actions := []console.Link{{Title: "Reset offsets", URL: "/change/move-group" + query},
-		{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}
+	actions := []console.Link{
+		{Title: "Reset offsets", URL: "/change/move-group" + query, If: console.Allowed(access.Read, access.Group, name)},
+		{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger", If: console.Allowed(access.Delete, access.Group, name)}}
 	if e.IsShare() {
 		template, v.Letters = "queue", countDeadLetters(r, e.Group)
-		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query})
+		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query,
+			If: console.Allowed(access.Write, access.Topic, console.AnyName)})
 	}
 	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: refreshInterval,
 		Actions: actions, Plots: true})

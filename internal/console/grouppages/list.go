@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/scan"
 )
 
 // filter selects a subset of the group list. Its key is the value of the query parameter "show".
@@ -43,6 +44,7 @@ type listView struct {
 	Unlisted, Uncounted int
 	// Topic is the topic that the list is restricted to. AllTopics is the URL without that restriction.
 	Topic, AllTopics string
+	IsTab            bool // IsTab is true on the Consumers tab of Topic.
 	Segments         []segment
 	ByName           bool
 	NameURL, LagURL  string
@@ -61,6 +63,19 @@ type row struct {
 }
 
 func (x *snapshotLimiter) list(r *console.Request) error {
+	return x.renderList(r, console.Page{Title: "Groups", Lead: "How far consumers are behind, and why."})
+}
+
+// listConsumers renders the Consumers tab of a topic.
+func (x *snapshotLimiter) listConsumers(r *console.Request) error {
+	topic, err := scan.OpenTopic(r.Context(), r.Conn.Client, r.PathValue("topic"))
+	if err != nil {
+		return err
+	}
+	return x.renderList(r, console.Page{Topic: topic.Topic})
+}
+
+func (x *snapshotLimiter) renderList(r *console.Request, page console.Page) error {
 	all, pace, err := x.snapshotFor(r)
 	if err != nil {
 		return err
@@ -68,7 +83,7 @@ func (x *snapshotLimiter) list(r *console.Request) error {
 	q := r.URL.Query()
 	v := listView{Total: len(all.groups), Silent: all.unresponsive, Uncoordinated: all.uncoordinated,
 		Unlisted: all.unlisted, Uncounted: all.uncounted,
-		Made: all.made, Pace: pace, Topic: q.Get("topic"), AllTopics: r.With("topic", ""),
+		Made: all.made, Pace: pace, Topic: cmp.Or(page.Topic, q.Get("topic")), IsTab: page.Topic != "", AllTopics: r.With("topic", ""),
 		ByName: q.Get("sort") == "name", NameURL: r.With("sort", "name"), LagURL: r.With("sort", "")}
 	var matching []*summary
 	for i := range all.groups {
@@ -94,8 +109,8 @@ func (x *snapshotLimiter) list(r *console.Request) error {
 	if v.Rows, err = rowsOf(r, all, chosen); err != nil {
 		return err
 	}
-	return r.Render(console.Page{Title: "Groups", Lead: "How far consumers are behind, and why.", Template: "list",
-		Data: v, Live: refreshInterval})
+	page.Template, page.Data, page.Live = "list", v, refreshInterval
+	return r.Render(page)
 }
 
 // byLag orders groups by descending lag. A group with unknown lag sorts before a group with zero lag.

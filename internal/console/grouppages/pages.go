@@ -30,10 +30,13 @@ const (
 
 // Pages returns the page set with the group list and the page of a single group.
 func Pages() console.PageSet {
+	limiter := new(snapshotLimiter)
 	return console.PageSet{
 		Templates: templates,
 		Nav:       []console.Link{{Title: "Groups", URL: listURL}},
-		Routes:    map[string]func(*console.Request) error{"GET " + listURL: new(snapshotLimiter).list, "GET /group": showGroup},
+		TopicTabs: []console.Link{{Title: "Consumers", URL: "/consumers"}},
+		Routes: map[string]func(*console.Request) error{"GET " + listURL: limiter.list, "GET /group": showGroup,
+			"GET /topics/{topic}/consumers": limiter.listConsumers},
 		Funcs: template.FuncMap{
 			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
 			"label":     labelOf,

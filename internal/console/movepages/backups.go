@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
 
@@ -18,6 +19,7 @@ type backupsPage struct {
 	response[archivecall.Status]
 	Problems []finding.Finding
 	Backlog  int64
+	MayList  bool                        // MayList is true if the user may list the restore points.
 	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
 	Here     string                      // Here is the -b flag that points a suggested command at this cluster.
 }
@@ -27,7 +29,7 @@ func showBackups(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := backupsPage{response: got, Here: bootstrapFlag(r)}
+	page := backupsPage{response: got, Here: bootstrapFlag(r), MayList: r.Allows(access.Alter, access.Cluster, console.AnyName)}
 	if s := got.Value; s != nil {
 		page.Problems, page.Restores = archivestatus.Findings(*s), slices.Clone(s.Restores)
 		slices.Reverse(page.Restores)

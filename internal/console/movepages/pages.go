@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
 
@@ -22,6 +23,7 @@ var templates embed.FS
 
 // Pages returns the page set for reassignments, mirrors, backups and deleted topics.
 func Pages() console.PageSet {
+	seesCluster := console.AllowedOnCluster(access.Describe)
 	return console.PageSet{
 		Templates: templates,
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(units.Estimate(s), "about ") },
@@ -29,8 +31,8 @@ func Pages() console.PageSet {
 			"stateTone":    func(s mirrorstatus.State) string { return stateTones[s] },
 			"severityTone": func(s finding.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
-		Nav: []console.Link{{Title: "Reassignments", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"},
-			{Title: "Backups", URL: "/backups"}},
+		Nav: []console.Link{{Title: "Reassignments", URL: "/moves", If: seesCluster}, {Title: "Mirrors", URL: "/mirrors", If: seesCluster},
+			{Title: "Backups", URL: "/backups", If: seesCluster}},
 		Routes: map[string]func(*console.Request) error{"GET /moves": showReassignments, "GET /mirrors": showMirrors,
 			"GET /backups": showBackups, "GET /backups/points": showPoints, "GET /deleted": showDeleted},
 	}

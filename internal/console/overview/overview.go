@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/security/access"
 )
 
 //go:embed *.html
@@ -31,7 +32,8 @@ type pages struct {
 // Pages returns the page set with the overview and the loss ledger.
 func Pages() console.PageSet {
 	p := &pages{healthSlot: make(checkSlot, 1), riskSlot: make(checkSlot, 1)}
-	return console.PageSet{Templates: templates, Style: style, Nav: []console.Link{{Title: "Overview", URL: "/"}},
+	return console.PageSet{Templates: templates, Style: style,
+		Nav:    []console.Link{{Title: "Overview", URL: "/", If: console.AllowedOnCluster(access.Describe)}},
 		Routes: map[string]func(*console.Request) error{"GET /{$}": p.overview, "GET /ledger": ledgerPage}}
 }
 
@@ -66,7 +68,7 @@ func (p *pages) overview(r *console.Request) error {
 		return err
 	}
 	if !sees {
-		return restrictedOverview(r)
+		return r.Forward("/topics")
 	}
 	var o overview
 	var all fanout.Group // The sections load concurrently, because each may block briefly.
@@ -80,19 +82,4 @@ func (p *pages) overview(r *console.Request) error {
 		o.Age = r.Conn.Clock.Since(v.At).Truncate(time.Second)
 	}
 	return r.Render(console.Page{Title: "Overview", Template: "overview", Data: o, Live: refreshEvery, Plots: true})
-}
-
-// restrictedOverview renders the overview for a user who may not describe the cluster. It shows only the numbers of
-// brokers and topics.
-func restrictedOverview(r *console.Request) error {
-	brokers, err := r.Brokers()
-	if err != nil {
-		return err
-	}
-	topics, err := r.TopicCount()
-	if err != nil {
-		return err
-	}
-	return r.Render(console.Page{Title: "Overview", Template: "restricted",
-		Data: map[string]any{"User": r.User, "Brokers": len(brokers), "Topics": topics}})
 }

@@ -52,8 +52,8 @@ func followsTheCluster(t *testing.T, large bool) {
 
 	c.AddUser("alice")
 	alice := c.Login("alice")
-	if text := alice.Get("/").Text(); !strings.Contains(text, "You may not see the cluster's health") || strings.Contains(text, "Healthy") {
-		t.Errorf("a user without rights reads: %s", text)
+	if got := alice.Get("/"); got.URL.Path != "/topics" {
+		t.Errorf("a user without rights reads: %s", got.Text())
 	}
 	if got := alice.Get("/ledger"); got.Status != 403 || strings.Contains(got.Body, "topic-deleted") {
 		t.Errorf("a user without rights gets the ledger: %d %s", got.Status, got.Text())

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/report"
 )
@@ -29,7 +30,7 @@ func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
 		Funcs:     template.FuncMap{"producerURL": urlOf},
-		Nav:       []console.Link{{Title: "Producers", URL: listURL}},
+		Nav:       []console.Link{{Title: "Producers", URL: listURL, If: console.AllowedOnCluster(access.Describe)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET " + listURL:        func(r *console.Request) error { return show(r, "Producers", "producers") },
 			"GET /brokers/producer": func(r *console.Request) error { return show(r, "Producer", "producer") },

@@ -13,14 +13,14 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// These constants are the formats in which a record's key or value can be displayed.
+// These constants are the formats in which a record's key, value or header can be displayed.
 const (
 	viewJSON = "json"
 	viewText = "text"
 	viewHex  = "hex"
 )
 
-// formattedField is a record key or value formatted for display. The template HTML-escapes its pieces.
+// formattedField is a key, value or header formatted for display. The template HTML-escapes its pieces.
 type formattedField struct {
 	View   string
 	Pieces []textSpan
@@ -62,7 +62,11 @@ func line(f scan.Field, most int) string {
 	text := "0x" + hex.EncodeToString(f.Bytes)
 	if isText {
 		f.Bytes, _ = textOf(f)
-		text = oneLine.Replace(shell.Lines(string(f.Bytes)))
+		shown := f.Bytes
+		if isJSON(shown, f.IsClipped()) {
+			shown = unescape(shown, false)
+		}
+		text = oneLine.Replace(shell.Lines(string(shown)))
 	}
 	if f.IsClipped() {
 		text += "…"
@@ -90,9 +94,9 @@ func content(f scan.Field, view string, lines int) formattedField {
 	return formattedField{View: viewText, Pieces: []textSpan{{Text: shell.Lines(string(text))}}, Bytes: len(text), Size: f.Size}
 }
 
-// isJSON reports whether the text is a JSON object or array or, if `isClipped` is true, the beginning of one.
+// isJSON reports whether the text is a JSON object, array or string or, if `isClipped` is true, the beginning of one.
 func isJSON(text []byte, isClipped bool) bool {
-	if start := bytes.TrimLeft(text, jsonSpace); len(start) == 0 || start[0] != '{' && start[0] != '[' {
+	if start := bytes.TrimLeft(text, jsonSpace); len(start) == 0 || start[0] != '{' && start[0] != '[' && start[0] != '"' {
 		return false
 	}
 	if json.Valid(text) {
@@ -108,7 +112,7 @@ const (
 )
 
 // indent pretty-prints JSON in at most `lines` lines, and also returns the number of input bytes used. It changes
-// only white space, because decoding the JSON would round numbers, sort keys and drop duplicate keys.
+// only white space and escapes, because decoding the JSON would round numbers, sort keys and drop duplicate keys.
 func indent(text []byte, lines int) (pieces []textSpan, n int) {
 	depth, last := 0, byte(0)
 	for ; n < len(text); n += len(tokenAt(text[n:])) {
@@ -163,8 +167,8 @@ func coloured(token, rest []byte) textSpan {
 	case text[0] != '"':
 		return textSpan{"rec-literal", text}
 	case bytes.HasPrefix(bytes.TrimLeft(rest, jsonSpace), []byte(":")):
-		return textSpan{"rec-name", text}
+		return textSpan{"rec-name", shell.Lines(string(unescape(token, false)))}
 	default:
-		return textSpan{"rec-string", text}
+		return stringSpan(token)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/url"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -32,7 +33,9 @@ func TestContent(t *testing.T) {
 		view, want string
 	}{
 		{`{"b":12345678901234567890.0, "a":[],"b":["\"{"]}`, 99, viewJSON,
-			"{\n  \"b\": 12345678901234567890.0,\n  \"a\": [],\n  \"b\": [\n    \"\\\"{\"\n  ]\n}"},
+			"{\n  \"b\": 12345678901234567890.0,\n  \"a\": [],\n  \"b\": [\n    \"\"{\"\n  ]\n}"},
+		{`"M\u00fcller \ud83d\ude00\n\tat \\u0041 \u202e \ud83d"`, 99, viewJSON, "\"Müller 😀\n\tat \\u0041 \\u202e \\ud83d\""},
+		{`"\u00fc\u00fc"`, 11, viewJSON, `"ü\u00`},
 		{`{"a":"clipped"}`, 9, viewJSON, "{\n  \"a\": \"cli"},
 		{`{"a":"cli`, 99, viewText, `{"a":"cli`},
 		{`[INFO] started`, 9, viewText, "[INFO] st"},
@@ -49,7 +52,7 @@ func TestContent(t *testing.T) {
 
 func FuzzContent(f *testing.F) {
 	for _, seed := range []string{`{"a":[1,{"b":null}],"":"\\"}`, strings.Repeat("[", 3000), "[" + strings.Repeat("1,", 3000),
-		"\xff\xfe", "\xc3"} {
+		"\xff\xfe", "\xc3", `{"\u00fc\u0022":"\\u0041\ud83d\ude00\ud83d\n\/\u005c"}`} {
 		f.Add(seed, uint16(4096))
 		f.Add(seed, uint16(len(seed)-1))
 	}
@@ -62,13 +65,18 @@ func FuzzContent(f *testing.F) {
 			if shell.Lines(text) != text || len(text) > 6*len(kept.Bytes)+lines*80 || got.Bytes > len(kept.Bytes) {
 				t.Fatalf("%d bytes as %s: %q", got.Bytes, got.View, text)
 			}
-			if got.View != viewJSON || got.Bytes < got.Size || shell.Lines(stored) != stored {
+			if got.View != viewJSON || got.Bytes < got.Size || shell.Lines(stored) != stored || strings.Contains(stored, `\`) {
 				continue
 			}
 			var before, after bytes.Buffer
 			if json.Compact(&before, kept.Bytes) != nil || json.Compact(&after, []byte(text)) != nil || before.String() != after.String() {
 				t.Errorf("%q has become %q", stored, text)
 			}
+		}
+		var before, after any
+		if json.Unmarshal(kept.Bytes, &before) == nil &&
+			(json.Unmarshal(unescape(kept.Bytes, false), &after) != nil || !reflect.DeepEqual(before, after)) {
+			t.Errorf("without its escapes, %q means %v", kept.Bytes, after)
 		}
 		if short := line(kept, 160); strings.ContainsFunc(short, func(r rune) bool { return !strconv.IsGraphic(r) }) {
 			t.Errorf("on one line: %q", short)

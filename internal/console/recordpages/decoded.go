@@ -1,7 +1,6 @@
 package recordpages
 
 import (
-	"encoding/binary"
 	"fmt"
 	"net/url"
 	"strings"
@@ -65,7 +64,7 @@ func isDecoded(f scan.Field) bool { return f.Decoded != nil && f.Decoded.Outcome
 // whyUndecoded returns the reason why a field could not be decoded. It returns "" if the field has no schema id or
 // was decoded.
 func whyUndecoded(f scan.Field) string {
-	if f.Decoded == nil {
+	if f.Decoded == nil || isSmallNumber(f) {
 		return ""
 	}
 	return f.Decoded.Reason()
@@ -100,43 +99,6 @@ func origin(f scan.Field) string {
 func lacksRegistry(f scan.Field) bool {
 	return f.Decoded != nil && f.Decoded.Cause == decode.NoRegistry
 }
-
-// keyGuess is a binary record key interpreted as a number. It is only a guess, because a record does not state its
-// key's type.
-type keyGuess struct {
-	Type   string
-	Number int64
-	URL    string // URL leads to the topic's records with keys decoded as this type.
-}
-
-// KeyGuess interprets the record's key as a number. It returns nil unless the key is binary, is 4 or 8 bytes long,
-// and was not decoded.
-func (r row) KeyGuess() *keyGuess {
-	if _, isText := textOf(r.Key); isText || isDecoded(r.Key) {
-		return nil
-	}
-	var g keyGuess
-	switch r.Key.Size {
-	case 4:
-		g.Type, g.Number = "int", int64(int32(binary.BigEndian.Uint32(r.Key.Bytes)))
-	case 8:
-		g.Type, g.Number = "long", int64(binary.BigEndian.Uint64(r.Key.Bytes))
-	default:
-		return nil
-	}
-	g.URL = recordsURL(r.Topic) + "?keys=" + g.Type
-	return &g
-}
-
-// HasSmallKey reports whether the key is probably a small number whose leading zeros only look like a schema id. No
-// schema has the id 0.
-func (r row) HasSmallKey() bool {
-	d := r.Key.Decoded
-	return r.KeyGuess() != nil && d != nil && d.ID == (schemalookup.ID{}) && (d.Cause == decode.UnknownID || d.Cause == decode.NoRegistry)
-}
-
-// HasDecoded reports whether the record's key or value was decoded.
-func (r row) HasDecoded() bool { return isDecoded(r.Key) || isDecoded(r.Value) }
 
 // undecodedNotice returns the first record value that could not be decoded because the schema registry is missing
 // or unavailable. It returns nil if there is no such value.

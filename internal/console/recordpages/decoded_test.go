@@ -109,7 +109,7 @@ func TestDecoded_WithoutARegistry(t *testing.T) {
 	t.Parallel()
 	f := withSamples(t, nil)
 	f.page(orders, decodetest.Samples()[2].JSON, "JSON · schema 5", "start this broker with the setting schema.registry.url",
-		"If the key is a number of the type long, its value is 2")
+		"as a long: 2 Show all keys as numbers")
 	f.page(orders+"/0/0", "Schema 2 is not in the cluster", "schema.registry.url")
 	f.page(orders+"?value=Edsger", "1 record in what could be read", "incomplete")
 	f.page(orders+"?key=2", "incomplete", "If the keys are numbers")

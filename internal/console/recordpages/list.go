@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/scan"
+	"holdfast/internal/security/access"
 )
 
 const pageRecords = 50
@@ -127,7 +128,9 @@ type listPage struct {
 }
 
 func searchOf(r *console.Request, topic *scan.Topic) (search, error) {
-	return parseSearch(topic.Topic, int32(len(topic.Partitions)), r.URL.Query(), r.Conn.Clock.Now())
+	s, err := parseSearch(topic.Topic, int32(len(topic.Partitions)), r.URL.Query(), r.Conn.Clock.Now())
+	s.writes = writePermissionOf(r)
+	return s, err
 }
 
 func openTopic(r *console.Request) (*scan.Topic, error) {
@@ -144,7 +147,8 @@ func (p *pages) list(r *console.Request) error {
 	data := &listPage{}
 	page := console.Page{Topic: topic.Topic, Template: "records", Data: data}
 	if !topic.IsInternal && console.LinkOf(r, topic.Topic) == "" {
-		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write"}}
+		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write",
+			If: console.AllowedOnTopic(access.Write)}}
 	}
 	if slices.Contains(topic.AuthorizedOperations, kadm.OpDelete) {
 		page.Actions = append(page.Actions, console.EmptyTopicAction(topic.Topic)...)

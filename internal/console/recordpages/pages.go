@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/access"
 )
 
 //go:embed *.html
@@ -46,10 +47,10 @@ func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 	return dialog.AddTo(console.PageSet{
 		Templates: templates,
 		Style:     style,
-		Funcs: template.FuncMap{"line": line, "content": content, "readable": readable, "origin": origin,
+		Funcs: template.FuncMap{"line": line, "readable": readable, "origin": origin,
 			"whyUndecoded": whyUndecoded, "lacksRegistry": lacksRegistry, "undecodedNotice": undecodedNotice,
-			"keyTypes": decode.NumberTypes},
-		TopicTabs: []console.Link{{Title: "Records", URL: "/records"}},
+			"number": numberIn, "keyTypes": decode.NumberTypes},
+		TopicTabs: []console.Link{{Title: "Records", URL: "/records", If: console.AllowedOnTopic(access.Read)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics/{topic}/records":                             p.list,
 			"GET /topics/{topic}/records/scan":                        p.stream,
@@ -60,7 +61,8 @@ func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 			"GET /topics/{topic}/records/write":                       p.writeForm,
 			"POST /topics/{topic}/records/write":                      p.write,
 		},
-	}, map[string]dialog.Opener{"/topics/{topic}/records/{partition}/{offset}/again": p.writeAgain})
+	}, map[string]dialog.Opener{"/topics/{topic}/records/{partition}/{offset}/again": p.writeAgain,
+		"/topics/{topic}/records/{partition}/{offset}/edit": p.editCopy})
 }
 
 func recordsURL(topic string) string { return console.TopicURL(topic) + "/records" }

@@ -166,6 +166,7 @@ func seekAndFilter(f fixture) {
 		"key=k11": "k11", "key=k11&match=part&partition=2": "k119 k116 k113 k110 k11", "value=:7}": "k7",
 		"header=tens:11x&partition=0&order=oldest": "k111 k114 k117", "partition=1&offset=38": "k115 k118",
 		"time=2026-01-31+12:01:58": "k118 k119", "time=2027-01-01": "",
+		"until=2026-01-31+12:00:02": "k1 k0", "time=2026-01-31+12:00:05&until=2026-01-31+12:00:07": "k5 k6",
 	} {
 		if got := strings.Join(found(keyPattern, f.page("/topics/orders/records?"+query).Body), " "); got != want {
 			f.t.Errorf("%s: %q, want %q", query, got, want)
@@ -271,7 +272,7 @@ func writesARecord(f fixture) {
 	usual := &kgo.Record{Topic: "typed", Key: []byte("ann")}
 	f.produce(f.Client, usual)
 	got := f.want(f.b.Post(path, url.Values{"key": {"ann"}, "value": {"two\r\nlines"}, "headers": {"a:b:c\r\n\r\nd:"}}), http.StatusOK,
-		fmt.Sprintf("acknowledged: partition %d, offset 1", usual.Partition), "a b:c d empty")
+		fmt.Sprintf("acknowledged: partition %d, offset 1", usual.Partition), "a b:c Copy Download d empty")
 	if value := f.b.Get(got.URL.Path + "/value").Body; value != "two\nlines" {
 		f.t.Errorf("the value is %q", value)
 	}
@@ -317,7 +318,7 @@ func tails(f fixture) {
 func refusesWhatIsWrong(f fixture) {
 	f.create("few", 1)
 	for path, why := range map[string]string{"?partition=1": "partitions 0 to 0", "?offset=-1": "not an offset", "?time=noon": "not a time",
-		"?key=" + strings.Repeat("k", 513): "at most 512"} {
+		"?key=" + strings.Repeat("k", 513): "at most 512", "?time=-1h&until=-2h": "is not after the start time"} {
 		f.want(f.b.Get("/topics/few/records"+path), http.StatusUnprocessableEntity, why, "Live tail")
 	}
 	f.want(f.b.Get("/topics/few/records?cursor=A"), http.StatusBadRequest, "search again")

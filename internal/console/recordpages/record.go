@@ -14,9 +14,8 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// recordClip limits how much of a record the single-record page shows. The complete key and value can be
-// downloaded.
-var recordClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 1 << 10, Headers: 200}
+// recordClip limits how much of a record the single-record page shows. Each part can be downloaded in full.
+var recordClip = scan.Clip{Key: 16 << 10, Value: 256 << 10, Header: 64 << 10, Headers: 200}
 
 // recordPage is the data of the "record" template, which shows a single record.
 type recordPage struct {
@@ -63,7 +62,7 @@ func (p *pages) showRecord(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	e.keys = keys
+	e.keys, e.writes = keys, writePermissionOf(r)
 	first, end := e.Offset, e.End
 	if !e.IsData() { // An entry that is not a data record, such as a marker, represents its whole batch.
 		first, end = int64(e.Batch.BaseOffset), int64(e.Batch.End())
@@ -77,32 +76,42 @@ func (p *pages) showRecord(r *console.Request) error {
 	return r.Render(console.Page{Topic: e.Topic, Template: "record", Data: data})
 }
 
-// download sends the raw bytes of a record's key or value as a file.
+// download sends the bytes of a record's key, value or header as a file. With the query as=text, it sends the text for
+// the Copy button instead.
 func (p *pages) download(r *console.Request) error {
-	part := r.PathValue("part")
-	clip, ok := map[string]scan.Clip{"key": {Key: math.MaxInt}, "value": {Value: math.MaxInt}}[part]
-	if !ok {
-		return console.NotFound("a record has a key and a value, but no %q", part)
+	name, asText := r.PathValue("part"), r.FormValue("as") == viewText
+	keys, err := parseKeyType(r.FormValue("keys"))
+	if err != nil {
+		return err
+	}
+	var decoders scan.Decoders
+	if asText && r.FormValue("view") == "" {
+		decoders = p.decoders(r, keys)
 	}
 	if err := p.beginDownload(r); err != nil {
 		return err
 	}
 	defer p.endDownload()
-	e, err := p.entryOf(r, clip, scan.Decoders{})
+	e, err := p.entryOf(r, wholeClip, decoders)
 	if err != nil {
 		return err
-	}
-	field := e.Value
-	if part == "key" {
-		field = e.Key
 	}
 	if !e.IsData() {
 		return console.NotFound("%s", e.Note())
 	}
-	if field.IsNull() {
-		return console.NotFound("the %s of that record is null", part)
+	parts := partsOf(e.Entry)
+	at := slices.IndexFunc(parts, func(x part) bool { return x.ID == name })
+	if at < 0 {
+		return console.NotFound("that record has no %q; expected key, value, or a header such as header-0", name)
 	}
-	return r.Download(fmt.Sprintf("%s-%d-%d.%s", e.Topic, e.Partition, e.Offset, part), field.Bytes)
+	if parts[at].IsNull() {
+		return console.NotFound("the %s of that record is null", name)
+	}
+	body := parts[at].Bytes
+	if asText {
+		body = clipboardText(parts[at].Field, r.FormValue("view"))
+	}
+	return r.Download(fmt.Sprintf("%s-%d-%d.%s", e.Topic, e.Partition, e.Offset, name), body)
 }
 
 // beginDownload waits until the request may hold whole records in memory. Such requests are limited, because each keeps

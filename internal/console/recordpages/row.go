@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/console"
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/security/access"
 )
 
 // row is one entry of the record list: a record, a transaction marker or an unreadable batch.
@@ -16,12 +18,21 @@ type row struct {
 	IsEvicted bool
 	Topic     string
 	keys      keyType
+	writes    writePermission
+}
+
+// writePermission says whether the user may write to the record's own topic, and whether to any topic.
+type writePermission struct{ here, anywhere bool }
+
+func writePermissionOf(r *console.Request) writePermission {
+	here := r.Allows(access.Write, access.Topic, r.PathValue("topic"))
+	return writePermission{here: here, anywhere: here || r.Allows(access.Write, access.Topic, console.AnyName)}
 }
 
 func rowsOf(s search, entries []scan.Entry) []row {
 	rows := make([]row, len(entries))
 	for i := range entries {
-		rows[i] = row{Entry: entries[i], Topic: s.topic, keys: s.keys}
+		rows[i] = row{Entry: entries[i], Topic: s.topic, keys: s.keys, writes: s.writes}
 	}
 	return rows
 }
@@ -38,13 +49,20 @@ func (r row) ViewURL(view string) string {
 	return r.keys.urlWith(recordURL(r.Topic, r.Partition, r.Offset), "view", view)
 }
 
-// DownloadURL returns the URL that downloads the record's key or value. `part` is "key" or "value".
-func (r row) DownloadURL(part string) string {
-	return recordURL(r.Topic, r.Partition, r.Offset) + "/" + part
+// MayWrite reports whether the user may write the record to some topic.
+func (r row) MayWrite() bool { return r.IsData() && r.writes.anywhere }
+
+// AgainURL returns the URL of the dialog that writes a copy of the record. A user who may not write to the record's topic
+// is asked for another topic first.
+func (r row) AgainURL() string {
+	if !r.writes.here {
+		return recordURL(r.Topic, r.Partition, r.Offset) + "/again"
+	}
+	return recordURL(r.Topic, r.Partition, r.Offset) + "/again?plan=1"
 }
 
-// AgainURL returns the URL of the dialog that writes a copy of the record.
-func (r row) AgainURL() string { return recordURL(r.Topic, r.Partition, r.Offset) + "/again?plan=1" }
+// EditURL returns the URL of the dialog that writes an edited copy of the record.
+func (r row) EditURL() string { return recordURL(r.Topic, r.Partition, r.Offset) + "/edit" }
 
 // SameKey returns the URL of a search for the record's key. It returns "" if the key is null, empty or too long to
 // search for.

@@ -24,7 +24,7 @@ const (
 // fields lists the query parameters that define a search. Other parameters, such as "cursor", only track its
 // progress.
 var fields = []string{"key", "match", "keys", "value", "header", "field", "compare", "with", "partition", "order", "offset", "time",
-	"committed"}
+	"until", "committed"}
 
 // search is a record search, parsed from the URL query.
 type search struct {
@@ -35,6 +35,7 @@ type search struct {
 	filter   scan.Filter
 	keys     keyType
 	backward bool
+	writes   writePermission
 }
 
 // parseSearch parses a search from a URL query. Even on error it returns the user's input, so that the form can be
@@ -68,13 +69,28 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 			return s, err
 		}
 	}
-	if s.input.Has("time") {
-		s.start.Time, err = position.ParseTime(s.Get("time"), now)
-		if err = cmp.Or(err, position.CheckUnit(s.Get("time"))); err != nil {
-			return s, failure.Usagef("%v", err)
-		}
+	if s.start.Time, err = parseTime(s.Get("time"), now); err != nil {
+		return s, err
+	}
+	if s.filter.Before, err = parseTime(s.Get("until"), now); err != nil {
+		return s, err
+	}
+	if s.input.Has("until") && !s.filter.Before.After(s.start.Time) {
+		return s, failure.Usagef("the end time %q is not after the start time %q; change one of them", s.Get("until"), s.Get("time"))
 	}
 	return s, nil
+}
+
+// parseTime returns the zero time for an empty text.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	at, err := position.ParseTime(text, now)
+	if err = cmp.Or(err, position.CheckUnit(text)); err != nil {
+		return time.Time{}, failure.Usagef("%v", err)
+	}
+	return at, nil
 }
 
 func parseOffset(text string) (int64, error) {
@@ -112,6 +128,27 @@ func parsePartitions(text string, count int32) (list []int32, err error) {
 
 // Get returns the user's input for the named field of the search form.
 func (s search) Get(name string) string { return s.input.Get(name) }
+
+// Folded describes the conditions whose controls are folded away, so that none of them applies unseen.
+func (s search) Folded() (list []string) {
+	add := func(name, text string) {
+		if s.input.Has(name) {
+			list = append(list, text)
+		}
+	}
+	add("header", "header contains "+s.Get("header"))
+	add("field", s.Get("field")+" "+strings.ReplaceAll(cmp.Or(s.Get("compare"), "is"), "-", " ")+" "+s.Get("with"))
+	add("keys", "keys are "+s.Get("keys"))
+	add("partition", "partition "+s.Get("partition"))
+	add("offset", "from offset "+s.Get("offset"))
+	add("time", "from "+s.Get("time"))
+	add("until", "before "+s.Get("until"))
+	add("committed", "committed only")
+	if !s.backward {
+		list = append(list, "oldest first")
+	}
+	return list
+}
 
 // IsFiltered reports whether the search has a filter that can exclude records.
 func (s search) IsFiltered() bool { return s.filter.IsSet() }

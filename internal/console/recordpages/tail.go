@@ -3,6 +3,7 @@ package recordpages
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -41,9 +42,10 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, err
 	if !topic.MayRead() { // Check now, because the denial would otherwise appear only when the first record arrives.
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, kerr.TopicAuthorizationFailed)
 	}
-	for _, name := range []string{"order", "offset", "time"} {
+	for _, name := range []string{"order", "offset", "time", "until"} {
 		s.input.Del(name)
 	}
+	s.filter.Before, s.backward = time.Time{}, true
 	seen, err := scan.ParseCursor(r.FormValue("cursor"))
 	if err != nil {
 		return nil, failure.Usagef("%v", err)

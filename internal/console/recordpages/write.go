@@ -40,7 +40,7 @@ func (p *pages) showForm(r *console.Request, data writePage, status int) error {
 	if err == nil {
 		data.Last = len(topic.Partitions) - 1
 	}
-	if data.Schemas = p.topicSchemas(r); data.Values == nil {
+	if data.Schemas = p.topicSchemas(r, r.PathValue("topic")); data.Values == nil {
 		data.Values = withSchemasSelected(data.Schemas)
 	}
 	data.Records = recordsURL(r.PathValue("topic"))
@@ -105,7 +105,13 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 	if r.Value, err = parseBytes("value", form.Get("value"), form.Get("value-as")); err != nil {
 		return nil, err
 	}
-	for text := range strings.Lines(form.Get("headers")) {
+	r.Headers, err = parseHeaders(form.Get("headers"))
+	return r, err
+}
+
+// parseHeaders parses one header from each line that is not empty.
+func parseHeaders(lines string) (headers []kgo.RecordHeader, _ error) {
+	for text := range strings.Lines(lines) {
 		if text = strings.TrimRight(text, "\r\n"); text == "" {
 			continue
 		}
@@ -113,9 +119,9 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 		if !ok {
 			return nil, failure.Usagef("%q is not a header; expected NAME:VALUE", text)
 		}
-		r.Headers = append(r.Headers, h)
+		headers = append(headers, h)
 	}
-	return r, nil
+	return headers, nil
 }
 
 // parsePartition parses the partition to write to. It returns -1 for an empty field, which lets the key choose.
@@ -133,7 +139,7 @@ func parsePartition(text string) (int32, error) {
 // parseBytes converts the text of a form field to bytes. `as` is the format: text, JSON, hex or tombstone.
 // JSON for a schema is returned as text, and is encoded by encodeParts.
 func parseBytes(field, text, as string) ([]byte, error) {
-	b := []byte(strings.ReplaceAll(text, "\r\n", "\n")) // Browsers submit each line break as CRLF.
+	b := []byte(withLF(text)) // Browsers submit each line break as CRLF.
 	switch {
 	case as == "" || as == viewText || as == asSchema:
 		return b, nil

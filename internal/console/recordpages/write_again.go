@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 
 	"holdfast/internal/console"
@@ -16,13 +17,17 @@ import (
 
 type copyForm struct{ Action, Topic, Partition, Partitioner string }
 
-type copyPlan struct {
-	row
-	To plan.Write
+func copyFormOf(action string, e row, input url.Values) copyForm {
+	return copyForm{Action: action, Topic: cmp.Or(strings.TrimSpace(input.Get("to")), e.Topic), Partition: input.Get("into"),
+		Partitioner: input.Get("partitioner")}
 }
 
-// Source returns the record that is copied.
-func (c copyPlan) Source() row { return c.row }
+type copyPlan struct {
+	row    // row is the copy. It has no topic, because it is not stored yet.
+	Source row
+	To     plan.Write
+	Edits  edits
+}
 
 // writeAgain is the dialog that writes a record's key, value and headers once more, byte for byte.
 func (p *pages) writeAgain(r *console.Request) (dialog.Dialog, error) {
@@ -30,29 +35,28 @@ func (p *pages) writeAgain(r *console.Request) (dialog.Dialog, error) {
 	if err == nil && !e.IsData() {
 		err = console.NotFound("%s", e.Note())
 	}
-	q := r.URL.Query()
-	f := copyForm{Action: e.URL() + "/again", Topic: cmp.Or(strings.TrimSpace(q.Get("to")), e.Topic), Partition: q.Get("into"),
-		Partitioner: q.Get("partitioner")}
+	f := copyFormOf(e.URL()+"/again", e, r.URL.Query())
 	return dialog.Dialog{Title: "Write a record again", Section: "/topics", Back: e.URL(), Name: "again", Form: f,
-		Propose: func() (dialog.Proposal, error) { return p.proposeCopy(r, e, f) }}, err
+		Propose: func() (dialog.Proposal, error) { return p.proposeCopy(r, e, f, edits{}) }}, err
 }
 
-func (p *pages) proposeCopy(r *console.Request, e row, f copyForm) (dialog.Proposal, error) {
+func (p *pages) proposeCopy(r *console.Request, e row, f copyForm, changes edits) (dialog.Proposal, error) {
 	partition, badPartition := parsePartition(f.Partition)
 	partitioner, badPartitioner := produce.ParsePartitioner(f.Partitioner)
 	if err := cmp.Or(badPartition, badPartitioner); err != nil {
 		return dialog.Proposal{}, err
 	}
-	if partition < 0 && f.Topic == e.Topic {
+	copied := row{Entry: changes.applyTo(e.Entry)}
+	if _, hasNewKey := changes.replaced[keyID]; partition < 0 && f.Topic == e.Topic && !hasNewKey {
 		partition = e.Partition
 	}
 	w, err := plan.WriteRecord(r.Context(), r.Conn,
-		plan.WriteRequest{Topic: f.Topic, Partition: partition, Partitioner: partitioner, HasKey: !e.Key.IsNull()})
+		plan.WriteRequest{Topic: f.Topic, Partition: partition, Partitioner: partitioner, HasKey: !copied.Key.IsNull()})
 	if err := cmp.Or(err, w.Refusal); err != nil {
 		return dialog.Proposal{}, err
 	}
-	source := dialog.Basis(e.Topic, e.Partition, e.Offset, e.Time, e.Key.Bytes, e.Value.Bytes, e.IsAborted())
-	shown, notice := copyPlan{e, w}, new(string)
+	source := dialog.Basis(e.Topic, e.Partition, e.Offset, e.Time, e.Key.Bytes, e.Value.Bytes, e.IsAborted(), changes.digest())
+	shown, notice := copyPlan{copied, e, w, changes}, new(string)
 	return dialog.Proposal{Plan: shown, LossKinds: append(w.Kinds(), source), Button: "Write the record",
 		Destructive: e.IsAborted() || w.IsCompacted, Next: e.URL(), ResultNotice: notice,
 		Apply: func() (err error) {
@@ -74,7 +78,7 @@ func (p *pages) writeCopy(r *console.Request, c copyPlan) (string, error) {
 	if !e.IsData() || !isWhole(e.Entry) {
 		return "", failure.Usagef("the record cannot be read in full, or has more than %d headers; nothing was written", wholeClip.Headers)
 	}
-	record := kafkaRecord(e.Entry)
+	record := kafkaRecord(c.Edits.applyTo(e.Entry))
 	err = c.To.Apply(r.Context(), record)
 	if errors.Is(err, produce.ErrUnknownOutcome) {
 		// The cause is not wrapped, so that its general advice does not replace this advice.

@@ -1,6 +1,7 @@
 package recordpages
 
 import (
+	"context"
 	"errors"
 	"net/url"
 	"time"
@@ -36,12 +37,12 @@ func (p *pages) registry(r *console.Request) *schemalookup.Client {
 	return schemainfo.ForDecoding(r.SlowConn.Client)
 }
 
-func (p *pages) topicSchemas(r *console.Request) (s topicSchemas) {
+func (p *pages) topicSchemas(r *console.Request, topic string) (s topicSchemas) {
 	ctx, cancel := clock.Within(r.Context(), clock.Real{}, formSchemaTimeout)
 	defer cancel()
 	registry := p.registry(r)
 	latest := func(part string) *encode.Target {
-		target, err := encode.Latest(ctx, registry, r.PathValue("topic"), part)
+		target, err := encode.Latest(ctx, registry, topic, part)
 		if err == nil {
 			return &target
 		}
@@ -58,27 +59,36 @@ func (p *pages) topicSchemas(r *console.Request) (s topicSchemas) {
 // encodeParts encodes the key and the value of a record if the form asks for that.
 func (p *pages) encodeParts(r *console.Request, record *kgo.Record) (err error) {
 	if r.PostForm.Get("key-as") == asSchema && record.Key != nil {
-		if record.Key, err = p.encodePart(r, "key", record.Key); err != nil {
+		if record.Key, err = p.encodePart(r, r.PathValue("topic"), "key", record.Key); err != nil {
 			return err
 		}
 	}
 	if r.PostForm.Get("value-as") == asSchema {
-		record.Value, err = p.encodePart(r, "value", record.Value)
+		record.Value, err = p.encodePart(r, r.PathValue("topic"), "value", record.Value)
 	}
 	return err
 }
 
-func (p *pages) encodePart(r *console.Request, part string, document []byte) ([]byte, error) {
+// beginEncoding waits for a turn to encode, and returns the context for that. After a success, the caller must call `end`.
+func (p *pages) beginEncoding(r *console.Request) (ctx context.Context, end func(), err error) {
 	ctx, cancel := clock.Within(r.Context(), clock.Real{}, encodeTimeout)
-	defer cancel()
 	select {
 	case p.encodings <- struct{}{}:
-		defer func() { <-p.encodings }()
+		return ctx, func() { <-p.encodings; cancel() }, nil
 	case <-ctx.Done():
-		return nil, failure.Usagef("the console is busy encoding other records; try again")
+		cancel()
+		return nil, nil, failure.Usagef("the console is busy encoding other records; try again")
 	}
+}
+
+func (p *pages) encodePart(r *console.Request, topic, part string, document []byte) ([]byte, error) {
+	ctx, end, err := p.beginEncoding(r)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
 	registry, message := p.registry(r), r.PostForm.Get(part+"-message")
-	target, err := encode.Latest(ctx, registry, r.PathValue("topic"), part)
+	target, err := encode.Latest(ctx, registry, topic, part)
 	var encoder *encode.Encoder
 	if err == nil {
 		encoder, err = encode.New(ctx, registry, target)

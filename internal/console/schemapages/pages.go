@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/access"
 )
 
 //go:embed *.html
@@ -90,6 +91,7 @@ func showList(r *console.Request) error {
 		}
 	}
 	return r.Render(console.Page{Title: "Schemas", Section: listURL, Template: "schemas", Data: data,
-		Lead:    "The subjects in the cluster's own registry that you may describe.",
-		Actions: []console.Link{{Title: "Register a schema", URL: registerPath, Class: "primary"}}})
+		Lead: "The subjects in the cluster's own registry that you may describe.",
+		Actions: []console.Link{{Title: "Register a schema", URL: registerPath, Class: "primary",
+			If: console.Allowed(access.Write, access.Topic, console.AnyName)}}})
 }

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/access"
 )
 
 type subjectPage struct {
@@ -70,10 +71,11 @@ func showSubject(r *console.Request) error {
 		return err
 	}
 	slices.Reverse(data.Versions)
-	query := "?subject=" + url.QueryEscape(subject)
+	query, aclName := "?subject="+url.QueryEscape(subject), access.SubjectPrefix+subject
 	return r.Render(console.Page{Title: shell.Visible(subject), Section: listURL, Template: "schema", Data: data, Actions: []console.Link{
-		{Title: "Set the compatibility level", URL: levelPath + query},
-		{Title: "Register a new version", URL: registerPath + query, Class: "primary"}}})
+		{Title: "Set the compatibility level", URL: levelPath + query, If: console.Allowed(access.AlterConfigs, access.Topic, aclName)},
+		{Title: "Register a new version", URL: registerPath + query, Class: "primary",
+			If: console.Allowed(access.Write, access.Topic, aclName)}}})
 }
 
 // numberIn parses the named query parameter as a version number. It returns 0 if the parameter is missing.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/console"
+	"holdfast/internal/security/access"
 )
 
 type brokerPage struct {
@@ -48,7 +49,8 @@ func (m member) page(template string, data any) console.Page {
 	p := console.Page{Title: fmt.Sprint("Controller ", m.ID), Lead: m.Address, Template: template, Data: data}
 	if home := fmt.Sprint("/brokers/", m.ID); !m.OnlyController {
 		p.Title = fmt.Sprint("Broker ", m.ID)
-		p.Tabs = []console.Link{{Title: "State", URL: home}, {Title: "Settings", URL: home + "/settings"}}
+		p.Tabs = []console.Link{{Title: "State", URL: home},
+			{Title: "Settings", URL: home + "/settings", If: console.AllowedOnCluster(access.DescribeConfigs)}}
 	}
 	return p
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/console"
+	"holdfast/internal/security/access"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -33,6 +34,27 @@ type compactionRow struct {
 	compaction.Report
 }
 
+func cleanupPolicy(ctx context.Context, r *console.Request, topic string) (string, error) {
+	const key = "cleanup.policy"
+	list, err := settingsOf(ctx, localBroker(r), kmsg.ConfigResourceTypeTopic, topic, []string{key})
+	return valueOf(list, key), err
+}
+
+// hasCompactionTab reports whether the topic is compacted, and the user may see the progress. A user who may not read
+// the topic's settings gets the tab for every topic.
+func hasCompactionTab(r *console.Request) bool {
+	name := r.PathValue("topic")
+	if !r.Allows(access.Describe, access.Cluster, console.AnyName) {
+		return false
+	}
+	if !r.Allows(access.DescribeConfigs, access.Topic, name) {
+		return true
+	}
+	policy, err := console.CachedWithin(r, "cleanup policy/"+name, clusterTTL, brokerTimeout,
+		func(ctx context.Context) (string, error) { return cleanupPolicy(ctx, r, name) })
+	return err == nil && strings.Contains(policy, "compact")
+}
+
 func showCompaction(r *console.Request) error {
 	t, err := topicOf(r)
 	if err != nil {
@@ -40,12 +62,9 @@ func showCompaction(r *console.Request) error {
 	}
 	page := compactionPage{Allowed: r.SeesCluster()}
 	if t.may(kmsg.ACLOperationDescribeConfigs) {
-		const key = "cleanup.policy"
-		list, err := settingsOf(r.Context(), localBroker(r), kmsg.ConfigResourceTypeTopic, t.name, []string{key})
-		if err != nil {
+		if page.Policy, err = cleanupPolicy(r.Context(), r, t.name); err != nil {
 			return err
 		}
-		page.Policy = valueOf(list, key)
 		page.Plain = !strings.Contains(page.Policy, "compact")
 	}
 	if page.Allowed && !page.Plain {

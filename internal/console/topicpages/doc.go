@@ -10,7 +10,7 @@
 //     if they are known to be slow. Data that a broker did not report is shown as unknown, never as zero or as
 //     healthy.
 //   - The pages of one topic request no data about other topics. Lists request offsets and sizes only for the rows
-//     on the current page.
+//     on the current page, unless they are sorted by size.
 //   - The end offsets of a partition's replicas come from the leader's report where there is one, so they are from
 //     the same moment.
 //
@@ -22,6 +22,7 @@
 //	offsets.go        partition offsets and replica sizes
 //	liveness.go       which ISR members are down or unresponsive
 //	list.go           the topic list
+//	list_order.go     sorting the topic list
 //	topic.go          the pages of a topic and of a partition
 //	traffic.go        the charts of a topic's traffic
 //	actions.go        the buttons that lead to changes of a topic

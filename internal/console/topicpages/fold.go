@@ -20,7 +20,8 @@ import (
 // depends on.
 func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func(sum *T, t topic)) (sum T, err error) {
 	of := func(t *kmsg.MetadataResponseTopic, reassignments func() ops.Reassignments) topic {
-		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, reassignments: reassignments, liveness: now}
+		return topic{name: *t.Topic, id: t.TopicID, internal: t.IsInternal, partitions: t.Partitions,
+			reassignments: reassignments, liveness: now}
 	}
 	if !r.IsLarge() {
 		all, err := allTopics(r)
@@ -46,7 +47,7 @@ func foldTopics[T any](r *console.Request, key any, now brokerLiveness, add func
 	})
 }
 
-// someTopics returns the metadata of the named topics that still exist, and the list of live brokers.
+// someTopics returns the metadata of the named topics that still exist, in the given order, and the list of live brokers.
 func someTopics(r *console.Request, names []string) ([]*kmsg.MetadataResponseTopic, []kmsg.MetadataResponseBroker, error) {
 	var m *kmsg.MetadataResponse
 	var err error
@@ -68,5 +69,8 @@ func someTopics(r *console.Request, names []string) ([]*kmsg.MetadataResponseTop
 			found = append(found, t)
 		}
 	}
+	slices.SortFunc(found, func(a, b *kmsg.MetadataResponseTopic) int {
+		return slices.Index(names, *a.Topic) - slices.Index(names, *b.Topic)
+	})
 	return found, m.Brokers, nil
 }

@@ -13,6 +13,8 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 // listEvery is the refresh interval of the topic list. It is long because a refresh after any metadata change
@@ -27,11 +29,13 @@ const (
 )
 
 type listPage struct {
-	Segments []segment
-	Rows     []listRow
-	Pager    console.Pager
-	Filtered bool
-	Sizes    bool // Sizes is true if the user may see topic sizes.
+	Segments  []segment
+	Rows      []listRow
+	Pager     console.Pager
+	Filtered  bool
+	Sizes     bool // Sizes is true if the user may see topic sizes.
+	MayCreate bool
+	Order     listOrder
 }
 
 type listRow struct {
@@ -39,6 +43,7 @@ type listRow struct {
 	Internal             bool
 	Partitions, Replicas int
 	Records, Bytes       sum
+	Stored               sum // Stored is the part of Bytes that is in the store of a tiered topic.
 	State                statusLabel
 	Traffic              *loadmeter.Rates // Traffic is nil if it is unknown.
 }
@@ -47,6 +52,7 @@ type listRow struct {
 // list.
 type topicSummary struct {
 	name                string
+	id                  kafka.TopicID
 	internal, unhealthy bool
 }
 
@@ -57,13 +63,13 @@ func showList(r *console.Request) error {
 	}
 	now := livenessOf(members)
 	all, err := foldTopics(r, "", now, func(all *[]topicSummary, t topic) {
-		*all = append(*all, topicSummary{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isUnhealthy)})
+		*all = append(*all, topicSummary{t.name, t.id, t.internal, slices.ContainsFunc(t.partitions, t.isUnhealthy)})
 	})
 	if err != nil {
 		return err
 	}
-	kinds := map[string][]string{}
-	for _, t := range all {
+	kinds, order := map[string][]string{}, listOrderOf(r)
+	for _, t := range order.sorted(all, members) {
 		if !r.Matches(t.name) {
 			continue
 		}
@@ -81,23 +87,27 @@ func showList(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := listPage{Pager: pager, Filtered: r.FormValue("q") != "" || r.FormValue("show") != "", Sizes: r.SeesCluster(),
+	page := listPage{Pager: pager, Filtered: r.FormValue("q") != "" || r.FormValue("show") != "", Sizes: r.SeesCluster(), Order: order,
+		MayCreate: mayCreateTopics(r),
 		Segments: []segment{
 			newSegment(r, "Topics", "", len(kinds[""])),
 			newSegment(r, "Not in sync", showUnhealthy, len(kinds[showUnhealthy])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
 	page.Rows = listRows(r, shown, live, reassignmentsFor(r), now)
-	load := loadOf(r)
 	for i := range page.Rows {
-		page.Rows[i].Traffic = load.OfTopic(shown[i].TopicID)
+		row, id := &page.Rows[i], kafka.TopicID(shown[i].TopicID)
+		row.Traffic, row.Stored = order.load.OfTopic(id), order.stored[id.String()]
+		row.Bytes.Value += row.Stored.Value
+		row.Bytes.Missing += row.Stored.Missing
 	}
-	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
-		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
-	if !r.SeesCluster() {
-		actions = actions[1:]
-	}
+	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted", If: console.AllowedOnCluster(access.Describe)},
+		{Title: "Create topic", URL: "/change/create-topic", Class: "primary", If: mayCreateTopics}}
 	return r.Render(console.Page{Title: "Topics", Template: "list", Data: page, Live: listEvery, Actions: actions})
+}
+
+func mayCreateTopics(r *console.Request) bool {
+	return r.Allows(access.Create, access.Cluster, console.AnyName) || r.Allows(access.Create, access.Topic, console.AnyName)
 }
 
 // listRows builds the rows of the topic list. It queries record counts and sizes only for the topics on the current

@@ -5,6 +5,7 @@ import (
 	"html/template"
 
 	"holdfast/internal/console"
+	"holdfast/internal/security/access"
 )
 
 var (
@@ -22,7 +23,8 @@ func Pages() console.PageSet {
 		Style:     style,
 		Nav:       []console.Link{{Title: "Topics", URL: "/topics"}, {Title: "Brokers", URL: "/brokers"}},
 		TopicTabs: []console.Link{{Title: "Partitions", URL: "/partitions"}, {Title: "Traffic", URL: "/traffic"},
-			{Title: "Settings", URL: "/settings"}, {Title: "Compaction", URL: "/compaction"}},
+			{Title: "Settings", URL: "/settings", If: console.AllowedOnTopic(access.DescribeConfigs)},
+			{Title: "Compaction", URL: "/compaction", If: hasCompactionTab}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics":                        showList,
 			"GET /topics/{topic}":                openTopic,

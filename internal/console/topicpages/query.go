@@ -65,6 +65,7 @@ func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
 // topic holds the metadata of one topic.
 type topic struct {
 	name          string
+	id            kafka.TopicID // id is set only by foldTopics.
 	internal      bool
 	partitions    []kmsg.MetadataResponseTopicPartition
 	operations    int32 // operations is the bit set of ACL operations that the user may perform on the topic.

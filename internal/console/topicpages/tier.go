@@ -1,6 +1,14 @@
 package topicpages
 
-import "holdfast/internal/copying/archivecall"
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/console"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops"
+	"holdfast/internal/serving/report"
+)
 
 // tierRow says where the records of a tiered partition are, according to its leader.
 type tierRow struct {
@@ -28,4 +36,35 @@ func tierRows(partitions ...partition) (rows []tierRow) {
 		}
 	}
 	return rows
+}
+
+// BytesWithStore returns the size of the listed partitions on all disks and in the store.
+func (p topicPage) BytesWithStore() sum {
+	total := p.Bytes
+	for _, t := range p.Tier {
+		total.add(t.StoredBytes, !t.IsAttached)
+	}
+	total.Missing += len(p.Rows) - len(p.Tier)
+	return total
+}
+
+// storedSizes holds the size of each tiered topic in the store, by topic id.
+type storedSizes map[string]sum
+
+// storedSizesOf asks the controller for the sizes. The user needs DESCRIBE permission on the cluster.
+func storedSizesOf(r *console.Request) (storedSizes, error) {
+	return console.CachedIfReady(r, "stored sizes", listEvery, func(ctx context.Context) (storedSizes, error) {
+		status, err := report.TieredRoute.Read(ctx, r.Reports())
+		if errors.Is(err, ops.ErrNoSuchReport) {
+			return nil, nil
+		}
+		if err != nil || status.Tier == nil {
+			return nil, err
+		}
+		sizes := storedSizes{}
+		for _, t := range status.Tier.Topics {
+			sizes[t.ID] = sum{Value: t.StoredBytes, Known: 1, Missing: t.Attached}
+		}
+		return sizes, nil
+	})
 }

@@ -88,8 +88,7 @@ func showTopic(r *console.Request) error {
 	}
 	page.Tier = tierRows(page.Rows...)
 	every := time.Duration(1+len(chosen)/rowsPerSecond) * time.Second
-	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every,
-		Actions: append(t.growAction(), console.Link{Title: "Groups that read it", URL: "/groups" + t.query()})})
+	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every, Actions: t.growAction()})
 }
 
 // query returns the URL query string that passes the topic's name to other pages.

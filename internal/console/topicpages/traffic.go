@@ -12,5 +12,5 @@ func showTraffic(r *console.Request) error {
 		return err
 	}
 	return r.Render(console.Page{Topic: t.name, Template: "hour", Data: charts.Traffic(r, t.name), Live: charts.RefreshEvery,
-		Plots: true, Actions: []console.Link{{Title: "Groups that read it", URL: "/groups" + t.query()}}})
+		Plots: true})
 }

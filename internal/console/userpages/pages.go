@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 )
 
 //go:embed *.html
@@ -23,7 +24,8 @@ var templates embed.FS
 // without permission would add a line to the audit log.
 const cacheTTL = 2 * time.Second
 
-var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "ACLs", URL: "/rules"}, {Title: "Quotas", URL: "/quotas"}}
+var tabs = []console.Link{{Title: "Users", URL: "/users"}, {Title: "ACLs", URL: "/rules"},
+	{Title: "Quotas", URL: "/quotas", If: console.AllowedOnCluster(access.DescribeConfigs)}}
 
 // Pages returns the page set for users, ACLs and quotas.
 func Pages() console.PageSet {
@@ -31,7 +33,7 @@ func Pages() console.PageSet {
 		Templates: templates,
 		Funcs: template.FuncMap{"join": func(list []string) string { return strings.Join(list, ", ") }, "has": slices.Contains[[]string],
 			"deleteACLURL": deleteACLURL, "quotaQuery": quotaQuery},
-		Nav: []console.Link{{Title: "Users and ACLs", URL: "/users"}},
+		Nav: []console.Link{{Title: "Users and ACLs", URL: "/users", If: console.AllowedOnCluster(access.Describe)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /users": users, "GET /rules": rules, "GET /rules/refused": showDenied, "GET /quotas": quotas,
 		},
@@ -92,9 +94,9 @@ type aclMode struct {
 }
 
 func modeOf(r *console.Request) aclMode {
-	access, err := report(r)
+	found, err := report(r)
 	if err != nil {
 		return aclMode{Unknown: err.Error()}
 	}
-	return aclMode{AccessReport: access, IsAnonymous: r.User == kafka.Anonymous}
+	return aclMode{AccessReport: found, IsAnonymous: r.User == kafka.Anonymous}
 }

@@ -11,5 +11,6 @@
 //	data-resume      within a stream: the URL that resumes from this point, which lets the stream pause while its tab is hidden
 //	data-plot        the id of a live element whose data-points to draw as a chart; data-shade shades its gaps
 //	data-copy        on a button: copy this text; data-copy-link copies the full URL of this path
+//	data-copy-from   on a button: copy the text that this URL returns
 //	data-must-equal  on an input: the form can be submitted only if the input has this text
 package web

@@ -57,6 +57,9 @@ type Host interface {
 	// Certified returns the principal of a client certificate, or "" if no Kafka listener would authenticate a
 	// client with that certificate.
 	Certified(shown *x509.Certificate) kafka.Principal
+	// Allows predicts whether the broker would authorize a request, and audits nothing. An empty q.Name stands for at
+	// least one resource of the type, and a name with access.SubjectPrefix for a subject.
+	Allows(q access.Request) bool
 	// Dial connects to the broker that advertises `address`. The broker treats the connection as authenticated as
 	// `who` and as coming from the address `from`.
 	Dial(ctx context.Context, address string, who User, from netip.AddrPort) (net.Conn, error)

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 )
@@ -153,6 +154,24 @@ func (a *API) operationsOn(c *Conn, resource access.Resource, name string) (bits
 		}
 	}
 	return bits
+}
+
+// WouldAllow backs admin.Host.Allows. Like operationsOn, it allows everything unless ACLs are enforced.
+func (a *API) WouldAllow(q access.Request) bool {
+	if a.settings().Access.Mode != config.SecurityEnforce {
+		return true
+	}
+	explain := (*access.Rules).Explain
+	switch subject, isSubject := strings.CutPrefix(q.Name, access.SubjectPrefix); {
+	case q.Resource == access.Cluster:
+		q.Name = access.ClusterName
+	case q.Name == "":
+		explain = (*access.Rules).ExplainAnywhere
+	case q.Resource == access.Topic && isSubject:
+		q.Name = schema.TopicOf(subject)
+		explain = func(rules *access.Rules, q access.Request) access.Verdict { return rules.ExplainSubject(q, subject) }
+	}
+	return a.ruled(q, explain).Allows()
 }
 
 // clusterOperations is operationsOn for the cluster, which is nothing for who may not

@@ -166,7 +166,9 @@ func TestConsoleShowsWhatConfluentWrote(t *testing.T) {
 	for offset, want := range written {
 		p.Go(fmt.Sprintf("%s/0/%d", records, offset))
 		p.Await("h2", "Value "+want.Format+" · schema ")
-		shown := browser.Eval[[]string](p, `[...document.querySelectorAll("pre")].map(e => e.textContent)`)
+		// The page resolves the escapes of some strings, which must be escaped again to be JSON.
+		shown := browser.Eval[[]string](p, `[...document.querySelectorAll("#key pre, #value pre")].map(pre => [...pre.childNodes].map(
+			e => e.matches?.(".rec-unescaped") ? JSON.stringify(e.textContent.slice(1, -1)) : e.textContent).join(""))`)
 		if diff := cmp.Diff(everyDigit(t, want.Key, want.Value), everyDigit(t, shown...)); diff != "" {
 			t.Errorf("offset %d, %s (-written +shown):\n%s", offset, want.Format, diff)
 		}

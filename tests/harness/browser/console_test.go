@@ -57,8 +57,6 @@ func TestConsole_AUserWithoutRights(t *testing.T) {
 	consoleLogIn(p, "alice")
 	p.Await("h1", "You lack the permission")
 	p.Press("1")
-	p.Await("main", "You may not see the cluster's health")
-	p.Press("2")
 	p.Await("h1", "Topics")
 	if text := p.Text("main"); strings.Contains(text, "salaries") || browser.Eval[string](p, "document.cookie") != "" {
 		t.Errorf("a script can read the session, or the page says: %s", text)

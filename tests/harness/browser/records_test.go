@@ -67,6 +67,41 @@ func TestRecords_ANewcomerFindsOneByItsKey_AndWritesOne(t *testing.T) {
 	}
 }
 
+func TestRecords_ComeFirst_AndAreCopiedAndEdited(t *testing.T) {
+	c := recordsCluster(t, recordpages.Pages())
+	headers := []string{"\nfirst\r\nmixed\r", "\r\nCRLF\r\n", "\n\ufeff\u0085\x1b\uffff&amp; ", "\x00\xff", ""}
+	record := &kgo.Record{Key: []byte("odd"), Value: []byte("one\r\ntwo")}
+	for _, value := range headers {
+		record.Headers = append(record.Headers, kgo.RecordHeader{Key: "h", Value: []byte(value)})
+	}
+	putOrders(t, c.Client, record)
+	p := browser.Open(t, c.URL(0)+"/topics/orders/records?key=odd")
+	p.Size(1440, 900)
+	p.Await("#rows", "odd")
+	if !browser.Eval[bool](p, `(e => e.scrollWidth <= e.clientWidth && e.offsetTop < 300)(document.querySelector(".rec-time"))`) {
+		t.Error("the first record's time is cut off, or is not in the top third of the window")
+	}
+	p.Click("#rows summary")
+	browser.Eval[bool](p, "navigator.clipboard.writeText = async text => { window.copied = text }, true")
+	p.ClickText("#rows button", "Copy the value")
+	p.AwaitTrue(`window.copied === "one\r\ntwo"`)
+
+	follow(p, "#rows a", "Edit a copy")
+	paste(p, "[name=value]", "one\nthree")
+	follow(p, "button", "Show the plan")
+	follow(p, "button", "Write the record")
+	p.Await("#notice", "acknowledged")
+	b, written := c.Browser(), fmt.Sprintf("/topics/orders/records/%d/%d/", record.Partition, record.Offset+1)
+	if got := b.Get(written + "value").Body; got != "one\r\nthree" {
+		t.Errorf("the value is %q", got)
+	}
+	for i, want := range headers {
+		if got := b.Get(fmt.Sprint(written, "header-", i)).Body; got != want {
+			t.Errorf("the header %q has become %q", want, got)
+		}
+	}
+}
+
 func TestRecords_ASearchIsStoppedAndContinued(t *testing.T) {
 	pages := recordpages.WithTiming(recordpages.Timing{Stream: time.Hour})
 	const route = "GET /topics/{topic}/records/scan"

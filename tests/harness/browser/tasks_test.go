@@ -137,7 +137,7 @@ func (d daily) registerSchemas() {
 	d.plan("is compatible at level BACKWARD")
 	d.confirm("Register the schema", "is version 2")
 
-	visit(d.viewer, "Schemas", "orders-value", "Register a new version")
+	d.viewer.Go(d.URL(0) + "/change/register-schema?subject=orders-value") // No page offers this to the viewer.
 	paste(d.viewer, "[name=schema]", orderSchema(`,{"name":"note","type":"string","default":""}`))
 	follow(d.viewer, "button", "Check compatibility") // The check needs only the Describe permission.
 	follow(d.viewer, "button", "Register the schema")
@@ -145,8 +145,9 @@ func (d daily) registerSchemas() {
 }
 
 func (d daily) setLevel() {
+	visit(d.admin, "Schemas", "orders-value", "Set the compatibility level")
+	d.viewer.Go(d.admin.URL())
 	for _, p := range []*browser.Page{d.viewer, d.admin} {
-		visit(p, "Schemas", "orders-value", "Set the compatibility level")
 		p.Click("[value=FULL]")
 		follow(p, "button", "Show the plan")
 		follow(p, "button", "Set the level")
@@ -166,6 +167,7 @@ func (d daily) filterAndDownload() {
 	}
 	visit(p, "Topics", "orders")
 	follow(p, ".tabs a", "Records")
+	p.Click("#more summary")
 	p.Type("[name=field]", "cents")
 	paste(p, "[name=compare]", "above")
 	p.Type("[name=with]", "100")

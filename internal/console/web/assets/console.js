@@ -219,12 +219,31 @@
 
   // ---- Buttons and keys.
 
+  async function textToCopy({ copy, copyLink, copyFrom }) {
+    if (!copyFrom) return copy ?? location.origin + copyLink;
+    const answer = await fetch(copyFrom, { redirect: "error" }); // a redirect leads to the login
+    if (!answer.ok) throw new Error(answer.statusText);
+    return answer.text();
+  }
+
+  // Without TLS there is no navigator.clipboard.
+  function copyBySelection(text, button) {
+    const area = Object.assign(document.createElement("textarea"), { value: text, className: "offscreen" });
+    document.body.append(area);
+    area.select();
+    const isCopied = document.execCommand("copy");
+    area.remove();
+    button.focus();
+    return isCopied;
+  }
+
   async function copy(button) {
-    const text = button.dataset.copy ?? location.origin + button.dataset.copyLink;
+    const text = await textToCopy(button.dataset).catch(() => null);
+    if (text === null) return alert("Nothing was copied, because the broker did not send the text. Load the page again.");
     try {
       await navigator.clipboard.writeText(text);
     } catch {
-      return prompt("Copy this:", text); // without TLS there is no clipboard
+      if (!copyBySelection(text, button)) return prompt("Copy this:", text);
     }
     button.classList.add("copied");
     setTimeout(() => button.classList.remove("copied"), 1200);
@@ -239,7 +258,7 @@
   }
 
   document.addEventListener("click", ({ target }) => {
-    const copier = target.closest("[data-copy], [data-copy-link]");
+    const copier = target.closest("[data-copy], [data-copy-link], [data-copy-from]");
     if (copier) copy(copier);
     if (target.closest("[data-theme]")) switchTheme();
     if (target.closest("[data-keys]")) one("#keys").showModal();

@@ -17,8 +17,9 @@
   const doublings = Array.from({ length: 40 }, (_, i) => 2 ** i);
   const clock = (seconds) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
 
-  // Shades the periods in which the first line has no value.
-  function shadeGaps({ ctx, bbox, data: [times, line], valToPos }, colour) {
+  // Shades the periods in which the first line has neither a value nor a lower bound.
+  function shadeGaps({ ctx, bbox, data: [times, ...columns], valToPos }, colour) {
+    const line = columns[0].map((value, at) => value ?? columns[columns.length / 2]?.[at]);
     const x = (i) => valToPos(times[Math.min(Math.max(i, 0), times.length - 1)], "x", true);
     ctx.save();
     ctx.fillStyle = colour;
