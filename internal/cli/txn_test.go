@@ -242,7 +242,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 	quick := join("quick")
 	shows("Rebalance held up by: ")
 	r := b.run("", "group describe g").want(t, 0, "Reconciling", "(slow at /127.0.0.1), which has yet to give up t:", "CURRENT", "TARGET")
-	if owned := strings.Count(r.out, " slow "); owned != 3 {
+	if owned := strings.Count(strings.Split(r.out, "Recent events")[0], " slow "); owned != 3 {
 		t.Errorf("slow holds both partitions and is a member, but has %d rows:\n%s", owned, r.out)
 	}
 	b.run("", "group describe g -O json").want(t, 0, `"target_assignment"`, `"releasing_ms"`)
