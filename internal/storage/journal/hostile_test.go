@@ -408,7 +408,7 @@ func FuzzDecodeRound(f *testing.F) {
 			}
 		}
 		verify(b, info)
-		entries, err := decodeRound(b, info)
+		entries, err := decodeRound(nil, b, info)
 		if err != nil {
 			return
 		}
@@ -419,7 +419,8 @@ func FuzzDecodeRound(f *testing.F) {
 		if again.count != info.count {
 			t.Errorf("%d entries became %d", info.count, again.count)
 		}
-		second, err := decodeRound(again.seal(info, [16]byte{9}), roundInfo{count: again.count, bytes: int64(max(again.n, roundHead))})
+		sealed := again.seal(info, [16]byte{9})
+		second, err := decodeRound(nil, sealed, roundInfo{count: again.count, bytes: int64(max(again.n, roundHead))})
 		if err != nil || len(second) != len(entries) {
 			t.Errorf("%d entries encoded became %d, %v", len(entries), len(second), err)
 		}

@@ -206,97 +206,96 @@ func (j *Journal) look() (Replayed, error) {
 	if s.clean {
 		return Replayed{Clean: true}, nil
 	}
-	found, err := j.scan()
+	ring := &ringReader{file: j.file, size: s.size}
+	found, err := j.scan(ring)
 	if err != nil {
 		return Replayed{}, err
 	}
-	return j.adopt(found)
+	return j.adopt(ring, found)
 }
-
-// foundRound is a valid round.
-type foundRound struct {
-	info    roundInfo
-	entries []Entry
-}
-
-// scanChunk is how much of the ring is read at a time.
-const scanChunk = 1 << 20
 
 // scan finds every valid round from the superblock's tail on, in the order of
 // their sequence numbers.
-func (j *Journal) scan() (found []foundRound, err error) {
-	chunk := vfs.AlignedBlock(scanChunk)
-	skip := int64(0) // what is below belongs to a valid round
-	for at := int64(ringStart); at < j.super.size; at += scanChunk {
-		part := chunk[:min(scanChunk, j.super.size-at)]
-		if err := vfs.ReadFull(j.file, part, at); err != nil {
-			return nil, fmt.Errorf("read journal %s at %d: %w", j.o.Name, at, err)
+func (j *Journal) scan(ring *ringReader) (found []roundInfo, err error) {
+	for pos := int64(ringStart); pos < j.super.size; pos += vfs.BlockSize {
+		b, err := ring.read(pos, vfs.BlockSize)
+		if err != nil {
+			return nil, err
 		}
-		for pos := max(at, skip); pos < at+int64(len(part)); pos += vfs.BlockSize {
-			info, ok := parseHead(part[pos-at:], pos, j.id)
-			if !ok || info.seq < j.super.tail || pos+info.bytes > j.super.size {
-				continue
-			}
-			r, ok, err := j.load(info)
-			if err != nil {
-				return nil, err
-			}
-			if ok {
-				found = append(found, r)
-				skip = pos + aligned(info.bytes)
-				pos = skip - vfs.BlockSize
-			}
+		info, ok := parseHead(b, pos, j.id)
+		if !ok || info.seq < j.super.tail || pos+info.bytes > j.super.size {
+			continue
+		}
+		if b, err = ring.read(pos, aligned(info.bytes)); err != nil {
+			return nil, err
+		}
+		if j.o.Plants(mutantTakeTorn) || verify(b, info) {
+			found = append(found, info)
+			pos += aligned(info.bytes) - vfs.BlockSize
 		}
 	}
-	slices.SortFunc(found, func(a, b foundRound) int { return cmp.Compare(a.info.seq, b.info.seq) })
+	slices.SortFunc(found, func(a, b roundInfo) int { return cmp.Compare(a.seq, b.seq) })
 	return found, nil
 }
 
-// load reads and checks one whole round. ok is false when its checksum says that
-// it is not one, or not whole.
-func (j *Journal) load(info roundInfo) (foundRound, bool, error) {
-	b := vfs.AlignedBlock(int(aligned(info.bytes)))
-	if err := vfs.ReadFull(j.file, b, info.position); err != nil {
-		return foundRound{}, false, fmt.Errorf("read journal round %d: %w", info.seq, err)
-	}
-	if !j.o.Plants(mutantTakeTorn) && !verify(b, info) {
-		return foundRound{}, false, nil
-	}
-	entries, err := decodeRound(b, info)
+// load reads a round that scan has found, and appends its entries to list. Only their payloads stay in memory.
+func (j *Journal) load(list []Entry, ring *ringReader, info roundInfo) ([]Entry, error) {
+	b, err := ring.read(info.position, aligned(info.bytes))
 	if err != nil {
-		return foundRound{}, false, &CorruptionError{File: j.o.Name, Position: info.position, Cause: err.Error()}
+		return nil, err
 	}
-	return foundRound{info: info, entries: entries}, true, nil
+	again, ok := parseHead(b, info.position, j.id)
+	if !ok || again != info || !j.o.Plants(mutantTakeTorn) && !verify(b, info) {
+		return nil, &CorruptionError{File: j.o.Name, Position: info.position,
+			Cause: fmt.Sprintf("round %d changed between two reads", info.seq)}
+	}
+	first := len(list)
+	if list, err = decodeRound(list, b, info); err != nil {
+		return nil, &CorruptionError{File: j.o.Name, Position: info.position, Cause: err.Error()}
+	}
+	for i := first; i < len(list); i++ {
+		list[i].Payload = slices.Clone(list[i].Payload)
+	}
+	return list, nil
 }
 
 // adopt takes the rounds from the tail to the newest one. They have to be there
 // without a gap: a missing one was followed by a later one, so it was written
 // whole once, and what it held may have been acknowledged.
-func (j *Journal) adopt(found []foundRound) (Replayed, error) {
+func (j *Journal) adopt(ring *ringReader, found []roundInfo) (Replayed, error) {
 	out := Replayed{Released: j.mu.tail > 1}
 	if len(found) == 0 {
 		return out, nil
 	}
-	tail := max(j.super.tail, found[len(found)-1].info.tail)
+	tail := max(j.super.tail, found[len(found)-1].tail)
 	out.Released = tail > 1
+	count := 0
+	for _, f := range found {
+		count += min(f.count, int(f.bytes/entryFixed)) // load refuses a count that is too high
+	}
+	out.Entries = make([]Entry, 0, count)
 	next, lap := tail, uint32(0)
 	for _, f := range found {
-		if f.info.seq < tail {
+		if f.seq < tail {
 			continue
 		}
-		if f.info.seq != next || f.info.lap < lap {
+		if f.seq != next || f.lap < lap {
 			if j.o.Plants(mutantSkipGap) {
 				break
 			}
-			return Replayed{}, &CorruptionError{File: j.o.Name, Position: f.info.position,
-				Cause: fmt.Sprintf("round %d (lap %d) is missing or damaged, and the later round %d (lap %d) is there", next, lap, f.info.seq, f.info.lap)}
+			return Replayed{}, &CorruptionError{File: j.o.Name, Position: f.position,
+				Cause: fmt.Sprintf("round %d (lap %d) is missing or damaged, and the later round %d (lap %d) is there",
+					next, lap, f.seq, f.lap)}
 		}
-		next, lap = next+1, f.info.lap
-		length := aligned(f.info.bytes)
-		j.mu.live = append(j.mu.live, liveRound{seq: f.info.seq, pos: f.info.position, end: f.info.position + length})
-		j.mu.head = f.info.position + length
+		next, lap = next+1, f.lap
+		length := aligned(f.bytes)
+		j.mu.live = append(j.mu.live, liveRound{seq: f.seq, pos: f.position, end: f.position + length})
+		j.mu.head = f.position + length
 		j.mu.used += length
-		out.Entries = append(out.Entries, f.entries...)
+		var err error
+		if out.Entries, err = j.load(out.Entries, ring, f); err != nil {
+			return Replayed{}, err
+		}
 		out.Rounds++
 	}
 	j.mu.tail, j.mu.next, j.mu.lap = tail, next, lap

@@ -146,13 +146,12 @@ func verify(b []byte, info roundInfo) bool {
 	return int64(len(b)) >= info.bytes && roundSum(b[:info.bytes]) == binary.BigEndian.Uint32(b[atSum:])
 }
 
-// decodeRound returns the entries of a verified round. Payloads are parts of b.
-func decodeRound(b []byte, info roundInfo) ([]Entry, error) {
+// decodeRound appends the entries of a verified round to entries. Payloads are parts of b.
+func decodeRound(entries []Entry, b []byte, info roundInfo) ([]Entry, error) {
 	rest := b[roundHead:info.bytes]
 	if info.count > len(rest)/entryFixed {
 		return nil, fmt.Errorf("%w: %d entries in %d bytes", errMalformed, info.count, len(rest))
 	}
-	entries := make([]Entry, 0, info.count)
 	for range info.count {
 		e, after, err := decodeEntry(rest)
 		if err != nil {
