@@ -39,10 +39,31 @@ func (n *Node) explainFull(err error) error {
 	if !errors.Is(err, vfs.ErrNoSpace) {
 		return err
 	}
-	free, _, spaceErr := n.o.Env.FS.Space(n.o.DataDir)
+	free, total, spaceErr := n.o.Env.FS.Space(n.o.DataDir)
 	if spaceErr != nil {
 		return err
 	}
-	return fmt.Errorf("the disk is full: a broker needs %d bytes free in %s to start, and %d are free; "+
-		"delete something else on that disk, or make it larger: %w", startBytes, n.o.DataDir, free, err)
+	withheld, _ := vfs.Withheld(n.o.Env.FS, n.o.DataDir) // without the figure, the advice is only less precise
+	return fmt.Errorf("the disk is full: a broker needs %d bytes free in %s to start, and %d are free; %s: %w",
+		startBytes, n.o.DataDir, free, fullDiskAdvice(free, total, withheld), err)
+}
+
+// By default, ext4 reserves 5 % of its device for root, which is up to an 18th of the size that it reports. It keeps
+// up to 16 MiB more for itself.
+const (
+	rootReserveShare = 18
+	ext4OwnReserve   = 16 << 20
+)
+
+// fullDiskAdvice says how to make room for a start. Once root has written into its reserved blocks, freed space
+// refills those first. The system reports only how many are unused (withheld), so the missing amount is an estimate.
+func fullDiskAdvice(free, total, withheld int64) string {
+	if free > 0 || withheld == 0 {
+		return "delete something else on that disk, or make it larger"
+	}
+	advice := "freed space first refills the blocks that are reserved for root, so free space until df shows 1 MiB available"
+	if missing := total/rootReserveShare + ext4OwnReserve - withheld; missing >= 0 {
+		advice += fmt.Sprintf(" (up to %d bytes with ext4's default reserve of 5 %%)", missing+startBytes)
+	}
+	return advice
 }
