@@ -103,7 +103,8 @@ func (n *Node) openDirectory() (err error) {
 	n.releaseReserveIfFull()
 	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
 	n.dir, err = datadir.Open(datadir.Options{Env: n.o.Env, Dir: n.o.DataDir, NodeID: c.NodeID, ClusterID: cluster,
-		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log})
+		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log,
+		JournalBytes: datadir.JournalBytesFor(n.o.Memory)})
 	if err != nil {
 		return n.explainFull(err)
 	}

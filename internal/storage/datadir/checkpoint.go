@@ -25,7 +25,7 @@ const (
 	checkpointPause = 500 * time.Microsecond
 	// preparedAtOnce logs are prepared between two pauses.
 	preparedAtOnce = 8
-	// What a restart after a crash has to read and compare is bounded: a
+	// What a restart after a crash has to read and compare is bounded: beyond indexLagMax, a
 	// checkpoint runs after so many bytes, more where many logs share them.
 	rereadMax       = 256 << 20
 	rereadMaxPerLog = 128 << 10
@@ -47,8 +47,7 @@ const (
 	forAll
 	// forRestart is forAll under load, when a restart would have too much to read.
 	forRestart
-	// forSpace is forEntries under load, when only the journal's space is needed. Index files may lag until the
-	// next checkpoint for another purpose.
+	// forSpace is forEntries under load, when only the journal's space is needed.
 	forSpace
 )
 
@@ -148,7 +147,7 @@ func (d *Dir) upkeep(all bool) bool {
 	if why != forSpace {
 		d.reread.Store(0)
 	}
-	if why == forSpace && !d.pressed() {
+	if why == forSpace && !d.pressed() && !d.hasManyBusyLogs() {
 		// The older half goes: the younger half may be given back for nothing
 		// when its logs are checkpointed for the sake of older entries.
 		upTo = u.Oldest + (u.Next-u.Oldest)/2
@@ -158,6 +157,14 @@ func (d *Dir) upkeep(all bool) bool {
 		d.growRing(plan.after)
 	}
 	return ok
+}
+
+// hasManyBusyLogs reports whether a checkpoint under load would sync the whole file system. It should then cover
+// every log with entries, because the sync would write the segments of the others anyway, and all at once.
+func (d *Dir) hasManyBusyLogs() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.whole != nil && len(d.mu.held) > busyTogetherAbove
 }
 
 // Checkpoint brings everything that is durable in the journal into the segments
@@ -202,6 +209,9 @@ func (d *Dir) checkpoint(upTo uint64, why purpose) bool {
 		regained = d.restorablePoints()
 	}
 	states := d.states(upTo, all || why == forRestart)
+	if why == forSpace {
+		batch(states).recountReread(d)
+	}
 	ok := batch(states).checkpoint(d, why)
 	if !ok {
 		for _, s := range states {
@@ -228,6 +238,7 @@ func (b batch) unsealed() (n int) {
 
 // checkpoint reports false when it should be tried again soon. Each state's seen is up to date.
 func (b batch) checkpoint(d *Dir, why purpose) bool {
+	b.allowLag(d)
 	isBusy := why == forSpace || why == forRestart
 	together := b.isLarge(d) || isBusy && d.whole != nil && len(b) > busyTogetherAbove
 	if together {
@@ -241,7 +252,7 @@ func (b batch) checkpoint(d *Dir, why purpose) bool {
 			together = false
 		}
 	}
-	return d.eachState(b, func(s *logState) bool { return d.checkpointLog(s, together, why) })
+	return d.eachState(b, func(s *logState) bool { return d.checkpointLog(s, together) })
 }
 
 // seal seals the closed segments that syncTogether has covered.
@@ -364,13 +375,13 @@ func (d *Dir) eachState(states []*logState, f func(*logState) bool) bool {
 //
 // synced: syncTogether has done most of it. It covers what the log had then, and nothing
 // that came since.
-func (d *Dir) checkpointLog(s *logState, synced bool, why purpose) bool {
+func (d *Dir) checkpointLog(s *logState, synced bool) bool {
 	d.mu.Lock()
 	seen, known, cuts := s.newest, d.mu.points[s.key].recovery, s.cuts
 	if synced && !d.o.Plants(mutantSeenLate) {
 		seen = s.seen
 	}
-	last := d.mu.closed
+	last, mayLag := d.mu.closed, s.lag.allowed
 	d.mu.Unlock()
 	point, light := known, false
 	if !d.o.Plants(mutantReleaseUnsynced) {
@@ -381,7 +392,7 @@ func (d *Dir) checkpointLog(s *logState, synced bool, why purpose) bool {
 		case last:
 			point, err = s.log.CheckpointSynced()
 		default:
-			point, light, err = s.log.CheckpointLightly(why == forSpace)
+			point, light, err = s.log.CheckpointLightly(mayLag)
 		}
 		if errors.Is(err, log.ErrClosed) {
 			return true // it is being removed
@@ -391,6 +402,9 @@ func (d *Dir) checkpointLog(s *logState, synced bool, why purpose) bool {
 		}
 	}
 	d.mu.Lock()
+	if !light {
+		s.lag.bytes = s.lag.recent
+	}
 	// Entries of rounds after seen came while the checkpoint ran.
 	idle := s.newest == seen && s.oldest == 0
 	switch {
@@ -463,31 +477,4 @@ func (d *Dir) release() bool {
 	}
 	d.signalFreed()
 	return true
-}
-
-// sort gives each log its entries, in order, without what fences declare dead.
-func (d *Dir) sort(entries []journal.Entry) map[journal.Key][]journal.Entry {
-	byKey := make(map[journal.Key][]journal.Entry)
-	removed := make(map[journal.Key]bool) // by a fence, with nothing behind it
-	for _, e := range entries {
-		removed[e.Key] = e.Kind == journal.Fence && e.Base == 0 && d.o.mutant != mutantIgnoreFence
-		if e.Kind != journal.Fence {
-			byKey[e.Key] = append(byKey[e.Key], e)
-		} else if d.o.mutant != mutantIgnoreFence {
-			byKey[e.Key] = cut(byKey[e.Key], e.Base)
-		}
-	}
-	for key, list := range byKey {
-		if len(list) == 0 {
-			delete(byKey, key)
-		}
-	}
-	// The file of recovery points may be older than the removal: what it says of the
-	// log would speak against making an empty one, when its partition comes back.
-	for key, gone := range removed {
-		if gone {
-			d.forgetPointsLocked(key)
-		}
-	}
-	return byKey
 }

@@ -73,7 +73,12 @@ type Options struct {
 	// syncAllAbove is how many segments are synced with one call for the whole file
 	// system; 0 means the default.
 	syncAllAbove int
+	indexLagMax  int64 // 0 means the default
 }
+
+// JournalBytesFor returns Options.JournalBytes for a process with a memory limit, where 0 means no limit. A start after
+// a crash holds the journal's entries in memory.
+func JournalBytesFor(memory int64) int64 { return min(memory/2, journal.DefaultSize) }
 
 // mutant names a planted fault that the tests must catch.
 type mutant uint8
@@ -110,7 +115,7 @@ type Dir struct {
 	journal  *journal.Journal
 	stats    Stats
 	full     atomic.Bool
-	reread   atomic.Int64 // bytes that became durable since the last checkpoint of every log with entries
+	reread   atomic.Int64 // bytes that a start would read, beyond the index lag that the last checkpoint allowed
 	opening  atomic.Int64 // logs that are being opened
 	free     atomic.Int64
 	appended atomic.Int64 // bytes
@@ -385,7 +390,7 @@ func (d *Dir) replay() error {
 	for i := range aside {
 		d.mu.asideKeys[aside[i].Key] = true
 	}
-	all := append(aside, replayed.Entries...)
+	all := slices.Insert(replayed.Entries, 0, aside...)
 	d.mu.noteHigh = notedHigh(all)
 	d.mu.unread = d.sort(all)
 	if n := len(aside) + len(replayed.Entries); n > 0 {

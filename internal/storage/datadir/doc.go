@@ -67,6 +67,7 @@
 //	remove.go     deleting the logs of deleted topics; what belongs to no topic
 //	slow_delete.go  deleting replicas that have moved away, slowly
 //	settle.go     journal entries that nobody claims
+//	replay.go     sorting the journal's entries by log at a start
 //	fence.go      what a fence leaves of entries
 //	cut.go        cutting a log: checkpoint, fence, cut
 //	submit.go     filling a group
@@ -79,6 +80,7 @@
 //	bulk.go       the lane of what is synced in its segments
 //	writeback.go  having the disk write segments early
 //	checkpoint.go giving journal space back
+//	index_lag.go  which logs write their index files at a checkpoint
 //	erase.go      what compaction has removed leaves the journal
 //	points.go     recovery points
 //	points_lost.go which logs lack theirs

@@ -338,11 +338,13 @@ func (d *Dir) noteSlotsLocked(g *group, first, last uint64) (bytes int64) {
 	for i := range g.slots {
 		s := g.slots[i].state
 		d.holdLocked(s, first, last)
-		bytes += g.slots[i].small
+		own := g.slots[i].small
 		d.sendLocked(s, g.slots[i].small)
 		for k := range g.slots[i].later {
-			bytes += g.slots[i].later[k].entry.Length
+			own += g.slots[i].later[k].entry.Length
 		}
+		s.lag.add(own)
+		bytes += own
 	}
 	return bytes
 }

@@ -133,7 +133,9 @@ func (d *Dir) adoptUnsynced(l *log.Log, report *log.Report, apart bool) {
 	defer func() { <-d.asideTurn }()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.holdLocked(d.adoptOpenedLocked(l, report, apart), oldest, d.mu.noted)
+	s := d.adoptOpenedLocked(l, report, apart)
+	s.lag.add(report.Scanned)
+	d.holdLocked(s, oldest, d.mu.noted)
 	delete(d.mu.unread, l.Key())
 	d.changed.add(l)
 }

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"holdfast/internal/storage/journal"
@@ -69,6 +70,9 @@ func (d *Dir) Settle() {
 	d.mu.entered = nil // whoever opens later is one of few, and syncs for itself
 	// These may have had a place for every log, which maps never give back.
 	d.mu.unread = maps.Collect(maps.All(d.mu.unread))
+	for key, list := range d.mu.unread {
+		d.mu.unread[key] = slices.Clone(list) // frees the array that the entries of all logs share
+	}
 	d.mu.noteHigh = maps.Collect(maps.All(d.mu.noteHigh))
 	d.mu.cleanLogs = maps.Collect(maps.All(d.mu.cleanLogs))
 	left := len(d.mu.unread)

@@ -40,6 +40,7 @@ type logState struct {
 	// to begin with in their segment. listed: the log is in Dir.mu.unsent.
 	unsent int64
 	listed bool
+	lag    indexLag
 }
 
 // group is what one flush round makes durable.

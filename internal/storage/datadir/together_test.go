@@ -111,7 +111,7 @@ func TestTogether_StopsAndStarts(t *testing.T) {
 func TestTogether_BusyLogsWriteNoSmallFiles(t *testing.T) {
 	f := newFixture(t)
 	defer func() { _ = f.d.Close() }()
-	f.o.syncAllAbove = 1
+	f.o.syncAllAbove, f.o.indexLagMax = 1, 1
 	f.crash(1)
 	var notes atomic.Int64
 	watch := func() {
