@@ -22,8 +22,8 @@ type Kind struct {
 	Check string
 	// IsClusterWide is true if every broker reports the same text, so that health prints it once.
 	IsClusterWide bool
-	// NamesUsers keeps a warning out of /readyz, which needs no login.
-	NamesUsers bool
+	// NamesClients keeps a warning out of /readyz, which needs no login.
+	NamesClients bool
 	// Alert names the rule in deploy/prometheus/alerts.yml that covers a broker's finding. Without one, the rule
 	// HoldfastFinding does.
 	Alert string

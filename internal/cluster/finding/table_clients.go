@@ -12,7 +12,7 @@ var (
 		Meaning: "Groups are near [their limit](../guide/groups.md#limits).",
 		Remedy:  "Delete unused ones, lower `offsets.retention.minutes`, or give the container more memory."})
 	RebalanceStorm = clients.declare(Kind{Code: "rebalance-storm", Severity: Warning,
-		Check: "rebalances", Alert: "HoldfastRebalanceStorm",
+		Check: "rebalances", Alert: "HoldfastRebalanceStorm", NamesClients: true,
 		Meaning: "A consumer group has [kept rebalancing](../guide/groups.md#find-out-why-a-group-rebalances) for three minutes.",
 		Remedy:  "`group describe` names the members and the cause."})
 	StuckShareGroup = clients.declare(Kind{Code: "stuck-queue", Severity: Warning, Check: "queues", Alert: "HoldfastQueueStuck",
@@ -48,8 +48,9 @@ var (
 		Meaning: "A transaction [does not end](../guide/exactly-once.md#a-stuck-transaction).",
 		Remedy:  "Run the printed command."})
 	SharedTransactionalID = clients.declare(Kind{Code: "shared-transactional-id", Severity: Warning, Check: "transactional ids",
-		Meaning: "[Two producers](../guide/exactly-once.md#two-producers-with-one-id) keep fencing each other.",
-		Remedy:  "Give each its own `transactional.id`. `txn describe` names both hosts."})
+		NamesClients: true,
+		Meaning:      "[Two producers](../guide/exactly-once.md#two-producers-with-one-id) keep fencing each other.",
+		Remedy:       "Give each its own `transactional.id`. `txn describe` names both hosts."})
 	TransactionsRefused = clients.declare(Kind{Code: "transactions-refused", Severity: Problem,
 		Check: "transactions", Alert: "HoldfastTransactionsRefused",
 		Meaning: "A coordinator cannot load, write, or accept new ids.",

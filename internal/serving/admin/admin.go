@@ -138,7 +138,7 @@ func ready(w http.ResponseWriter, v View, verbose bool) {
 		switch {
 		case c.Severity == finding.NotReady:
 			fmt.Fprintf(w, "[-] %s: %s\n", c.Kind.Check, c.Text)
-		case c.Severity != finding.Safe && (verbose || !c.Kind.NamesUsers):
+		case c.Severity != finding.Safe && (verbose || !c.Kind.NamesClients):
 			fmt.Fprintf(w, "[!] %s: %s\n", c.Kind.Check, c.Text)
 		case verbose:
 			fmt.Fprintf(w, "[+] %s\n", c.Kind.Check)
