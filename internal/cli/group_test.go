@@ -149,7 +149,7 @@ func TestGroupDescribe_MembersThatAreAlikeAreToldApart(t *testing.T) {
 	describe := func(members int) string {
 		const partitions = 2
 		await(t, "the group has come to rest", func() bool {
-			all := hf(t, "", "group", "describe", "g", "-O", "json", "-b", addr).out
+			all, _, _ := strings.Cut(hf(t, "", "group", "describe", "g", "-O", "json", "-b", addr).out, `"history"`)
 			return strings.Contains(all, `"Stable"`) && strings.Count(all, `"member": "`) == members+partitions
 		})
 		return hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Stable").out
