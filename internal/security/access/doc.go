@@ -13,7 +13,7 @@
 //  5. Strings are compared exactly. Only IPv6 addresses have two accepted forms: Java's long form, which appears in
 //     ACLs from Apache Kafka, and the usual short form. A CIDR network is compared by its bits.
 //
-// Files:
+// File map
 //
 //	rule.go         one ACL, and the protocol's codes
 //	names.go        the names of resource types, pattern types, operations and permission types
