@@ -65,7 +65,7 @@ func TestDeveloper(t *testing.T) {
 		followLinks(t, ann, "/", map[string]bool{})
 	})
 	t.Run("bytes", func(t *testing.T) {
-		says(t, ann.Get(records+"/0/0"), "Caused by: NoSuchAccount", "Müller", "as a long: 4711")
+		says(t, ann.Get(records+"/0/0"), "Root cause: NoSuchAccount", "Caused by: NoSuchAccount", "Müller", "as a long: 4711")
 		says(t, ann.Get(records+"/0/0?view=text"), `M\u00fcller`)
 		says(t, ann.Get(records+"/0/0?view=hex"), "4c 69 73 74")
 		for part, want := range map[string]string{"header-0": stackTrace, "header-1?as=text": "0000000000001267"} {

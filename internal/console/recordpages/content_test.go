@@ -26,6 +26,23 @@ func (s formattedField) String() string {
 	return b.String()
 }
 
+func TestRootCause(t *testing.T) {
+	const trace = "A\n\tat a\nCaused by: B\n\tat b\nCaused by: C: why\r\n\tat c\n\tSuppressed: D\n\tCaused by: E\n"
+	for _, c := range []struct {
+		header scan.Field
+		want   string
+	}{
+		{field(trace, len(trace)), "C: why"},
+		{field(trace, 25), ""},
+		{field("A\n\tat a", 25), ""},
+		{field("A\nCaused by: B", 25), "B"},
+	} {
+		if got := (part{Field: c.header}).RootCause(); got != c.want {
+			t.Errorf("the root cause of %q is %q, want %q", c.header.Bytes, got, c.want)
+		}
+	}
+}
+
 func TestContent(t *testing.T) {
 	for _, c := range []struct {
 		stored     string

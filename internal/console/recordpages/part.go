@@ -1,6 +1,7 @@
 package recordpages
 
 import (
+	"bytes"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -29,6 +30,18 @@ func partsOf(e scan.Entry) []part {
 
 // IsHeader reports whether the part is neither the key nor the value.
 func (p part) IsHeader() bool { return p.ID != keyID && p.ID != valueID }
+
+// RootCause returns the last cause in a Java stack trace. It returns "" for a clipped part, whose last cause is unknown.
+func (p part) RootCause() string {
+	const label, causeBytesMax = "\nCaused by: ", 1 << 10
+	start := bytes.LastIndex(p.Bytes, []byte(label))
+	if start < 0 || p.IsClipped() {
+		return ""
+	}
+	cause, _, _ := bytes.Cut(p.Bytes[start+len(label):], []byte("\n\t"))
+	cause = bytes.TrimSpace(cause)
+	return line(scan.Field{Bytes: cause, Size: len(cause)}, causeBytesMax)
+}
 
 // shownPart is the data of the "part" template, which shows keys, values and headers alike.
 type shownPart struct {

@@ -15,7 +15,7 @@
       const east = -d.getTimezoneOffset(), minutes = Math.abs(east);
       const zone = east ? `${east < 0 ? "-" : "+"}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}` : "UTC";
       t.textContent = `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ` +
-        `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())} ${zone}`;
+        `${two(d.getHours())}:${two(d.getMinutes())}:${two(d.getSeconds())}${t.dataset.fraction ?? ""} ${zone}`;
     }
   }
 
