@@ -70,6 +70,7 @@ func TestProducers_OnlyAnOwnerThatReturnsIsAConflict(t *testing.T) {
 	for hosts, want := range map[string]int{"aaaa": 0, "abcd": 0, "aba": 1} {
 		var producers Producers
 		for _, host := range hosts {
+			producers.Aborted("id")
 			producers.Initialized("id", Client{Host: string(host)}, minute)
 		}
 		if got := producers.Conflicts(minute); len(got) != want || len(producers.Conflicts(60*minute)) > 0 {

@@ -13,6 +13,8 @@ type owners struct {
 	conflicts  Streak
 	isCounted  bool   // isCounted is true if conflicts includes the latest takeover.
 	fenced, by Client // the producers of the latest conflict
+	// These fields are true if a new producer has aborted a transaction of that owner.
+	isCurrentAborted, isPreviousAborted bool
 }
 
 // Conflict describes two producers that use one transactional id.
@@ -26,13 +28,22 @@ type Conflict struct {
 func (t *Producers) Initialized(id string, by Client, now kafka.Timestamp) {
 	by = by.clipped()
 	t.ids.update(id, func(o *owners) int {
-		// A producer that a partition leader has fenced may start again without another request to the coordinator.
-		if by == o.previous && by != o.current && now-o.takenAt <= longestPause {
+		// A producer that is fenced within a transaction may hear of that from a partition leader, and start again without
+		// another request to the coordinator. Between transactions, its next write reaches the coordinator.
+		if o.isPreviousAborted && by == o.previous && by != o.current && now-o.takenAt <= longestPause {
 			o.countConflict(now)
 		}
 		o.previous, o.current, o.takenAt, o.isCounted = o.current, by, now, false
+		o.isPreviousAborted, o.isCurrentAborted = o.isCurrentAborted, false
 		return o.current.textBytes() + o.previous.textBytes() + o.fenced.textBytes() + o.by.textBytes()
 	})
+}
+
+// Aborted records that a new producer, which is about to take a transactional id, has aborted the owner's transaction.
+func (t *Producers) Aborted(id string) {
+	if o := t.ids.get(id); o != nil {
+		o.isCurrentAborted = true
+	}
 }
 
 // Fenced records that the coordinator has refused a request from an earlier owner of a transactional id.

@@ -48,6 +48,9 @@ func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	}
 	if e.state == Ongoing && o.mayEnd() {
 		o.abortAndFence(e, ByFencing, q.producer)
+		if q.producer == noProducer {
+			o.owners.Aborted(e.id)
+		}
 	}
 	if e.state.Ending() {
 		return waitForMarkers
