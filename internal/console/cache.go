@@ -10,6 +10,7 @@ import (
 	"math"
 	"time"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 )
 
@@ -74,7 +75,8 @@ type cacheQuery struct {
 func newCacheQuery[T any](r *Request, key string, every time.Duration, load func(ctx context.Context) (T, error)) cacheQuery {
 	kind := fmt.Sprintf("%T", (*T)(nil))
 	return cacheQuery{key: sha256.Sum256([]byte(kind + " " + key)), slots: r.state.cache.budget.slotsFor(kind), every: every,
-		maxWait: refreshWait, revision: noRevision, load: func(ctx context.Context) (any, error) { return load(ctx) }}
+		maxWait: refreshWait, revision: noRevision,
+		load: func(ctx context.Context) (any, error) { return load(ops.WithPermissions(ctx, r.Allows)) }}
 }
 
 // noRevision is the revision of a cached value that can change without a change of the cluster metadata.

@@ -13,6 +13,7 @@
 //
 //	conn.go               Conn, the connection to a cluster
 //	console_conn.go       a Conn for the console, whose broker opens the connections
+//	permissions.go        skipping requests that would be denied
 //	client.go             timeouts, and the options of every Kafka client
 //	client_config.go      the client settings
 //	client_security.go    connections with TLS and SASL

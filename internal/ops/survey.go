@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
 
@@ -475,13 +476,17 @@ func (a *Conn) minISRs(ctx context.Context, topics kadm.TopicDetails) map[string
 // TopicSettings fetches only the settings `keys` for many topics, because all settings of 10,000 topics would be
 // 400,000 values. Topics for which no broker responds are omitted.
 func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ...string) (list []kadm.ResourceConfig) {
-	if len(topics) == 0 {
-		return nil
-	}
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range topics {
+		if WouldBeDenied(ctx, access.DescribeConfigs, access.Topic, name) {
+			list = append(list, kadm.ResourceConfig{Name: name, Err: kerr.TopicAuthorizationFailed})
+			continue
+		}
 		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic,
 			ResourceName: name, ConfigNames: keys})
+	}
+	if len(q.Resources) == 0 {
+		return list
 	}
 	for _, shard := range cl.RequestSharded(ctx, q) {
 		if shard.Err != nil {

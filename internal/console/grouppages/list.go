@@ -147,7 +147,7 @@ func rowsOf(r *console.Request, of groupsSnapshot, groups []*summary) ([]row, er
 		defer cancel()
 		rows := make([]row, 0, len(groups))
 		for piece := range pieces {
-			effort := lag.ReadBudget{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece)}
+			effort := lag.ReadBudget{Partitions: probesPerPage / len(groups), Bytes: ageBytes / len(groups) * len(piece), LocalOnly: true}
 			source(r).FindAges(aging, piece, effort)
 			source(r).FindHistory(aging, piece) // The page of a group reports a failure.
 			source(r).FindHotPartitions(aging, piece)

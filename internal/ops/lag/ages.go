@@ -17,12 +17,15 @@ import (
 
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/protocol/kafka"
 )
 
 // ReadBudget limits how much FindAges reads. A field that is 0 sets no limit.
 type ReadBudget struct {
 	Partitions int // Partitions limits the partitions read for each group. The partitions with the largest lags are chosen.
 	Bytes      int // Bytes limits the bytes read from each leader.
+	// LocalOnly leaves the age of evicted records unknown, so that no broker downloads from the store.
+	LocalOnly bool
 }
 
 // One fetch asks for at most probesAtOnce partitions, with probeBytes for each, because one batch per partition is
@@ -36,10 +39,11 @@ const (
 // same committed offset share one probe.
 type probe struct {
 	TopicPartition
-	route     route
-	next, end int64
-	outcome   outcome
-	at        time.Time // at is the timestamp of the record that was found, or zero if the record has none.
+	route      route
+	next, end  int64
+	localStart int64 // localStart is the first offset on the leader's disk, or 0 if it was not looked up.
+	outcome    outcome
+	at         time.Time // at is the timestamp of the record that was found, or zero if the record has none.
 }
 
 type outcome uint8
@@ -51,7 +55,8 @@ const (
 	// common, because most consumers commit the offset before a marker.
 	onlyMarkers
 	refused
-	forbidden // forbidden means that the user may not read the topic.
+	forbidden   // forbidden means that the user may not read the topic.
+	onlyInStore // onlyInStore means that the record is evicted, and was not read.
 )
 
 // FindAges reads the first unconsumed record of each lagging partition, and stores its age in BehindMs. The age
@@ -79,10 +84,16 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 	}
 	var all fanout.Group
 	for leader, some := range byLeader {
-		all.Go(func() { s.read(ctx, leader, some, e.Bytes) })
+		all.Go(func() {
+			if e.LocalOnly {
+				some = s.withoutEvicted(ctx, some)
+			}
+			s.read(ctx, leader, some, e.Bytes)
+		})
 	}
 	all.Wait()
 	for p, probe := range of {
+		p.avoidsStore = probe.localStart > p.Start
 		switch probe.outcome {
 		case hasRecord:
 			p.BehindMs = probe.age(p.asOf)
@@ -97,6 +108,26 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 			list[i].sumUp()
 		}
 	}
+}
+
+// withoutEvicted ends the probes for evicted records, and returns the others. A probe is kept if its leader does not
+// report where the local log starts.
+func (s Source) withoutEvicted(ctx context.Context, probes []*probe) []*probe {
+	numbers, starts := map[string][]int32{}, kadm.ListedOffsets{}
+	for _, q := range queuesOf(probes) {
+		p := (*q)[0]
+		numbers[p.Topic] = append(numbers[p.Topic], p.Partition)
+	}
+	s.listOffsets(ctx, &logOffsets{}, starts, offsetsRequest(numbers, int64(kafka.TimestampEarliestLocal), 0))
+	for _, p := range probes {
+		if start, ok := starts.Lookup(p.Topic, p.Partition); ok && start.Err == nil {
+			p.localStart = start.Offset
+		}
+		if p.next < p.localStart {
+			p.outcome = onlyInStore
+		}
+	}
+	return slices.DeleteFunc(probes, func(p *probe) bool { return p.outcome == onlyInStore })
 }
 
 // age returns the age in milliseconds of the record that the probe found, or Unknown if the record has no

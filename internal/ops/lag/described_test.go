@@ -60,3 +60,13 @@ func TestGroupOf_WhatIsUnlisted(t *testing.T) {
 		}
 	}
 }
+
+func TestGroupOf_ARebalanceWithoutOffsetsHasAnUnknownLag(t *testing.T) {
+	for state, want := range map[string]int64{"PreparingRebalance": Unknown, "CompletingRebalance": Unknown, "Stable": 0} {
+		var d groupDescription
+		d.State, d.ProtocolType, d.Members = state, "consumer", make([]kmsg.DescribeGroupsResponseGroupMember, 1)
+		if g := groupOf(d, nil, &logOffsets{}, time.Time{}, 1); g.Lag != want {
+			t.Errorf("%s: lag %d, want %d", state, g.Lag, want)
+		}
+	}
+}

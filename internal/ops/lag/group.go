@@ -73,7 +73,7 @@ type Group struct {
 	// Err is the reason why the coordinator did not return the group's description or offsets.
 	Err error `json:"-"`
 
-	hasUnseen    bool // hasUnseen is true if some of the partitions counted in Unlisted may exist.
+	hasUnseen    bool // hasUnseen is true if the group may read partitions that Offsets omits.
 	payloadBytes int  // payloadBytes is the size of the members' subscriptions and assignments.
 	// subscriptions has a sentence for each of the first few different subscriptions.
 	subscriptions []string
@@ -133,6 +133,8 @@ type PartitionLag struct {
 	asOf time.Time
 	// lacksAge is true if the leader did not return the record from which BehindMs is computed.
 	lacksAge bool
+	// avoidsStore is true if the partition has evicted records, and the ReadBudget does not allow reading them.
+	avoidsStore bool
 	// isHidden is true if the user may not describe the topic.
 	isHidden bool
 	// hasNoSubscriber is true if only some members subscribe to the topic, and none of them owns the partition.
@@ -200,6 +202,10 @@ func groupOf(d groupDescription, committed kadm.OffsetResponses, m *logOffsets, 
 		g.Offsets = append(g.Offsets, partitionLagOf(TopicPartition{names[at.Topic], at.Partition}, owner, committed, m, asOf))
 	}
 	slices.SortFunc(g.Offsets, byPartition)
+	// A coordinator describes no subscriptions during a rebalance, so without offsets the group's topics are not known.
+	if d.usesConsumerFormat() && len(g.Offsets) == 0 && (d.State == "PreparingRebalance" || d.State == "CompletingRebalance") {
+		g.hasUnseen = true
+	}
 	g.compareSubscriptions(d)
 	g.sumUp()
 	return g

@@ -11,8 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/security/access"
 )
 
 var errGone = errors.New("the partition no longer exists")
@@ -53,14 +55,18 @@ func (m *logOffsets) endOffsetError(p TopicPartition) error {
 func (s Source) fetchLogOffsets(ctx context.Context, topics []string) *logOffsets {
 	m := &logOffsets{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
 		routes: map[TopicPartition]route{}, topics: map[string]error{}}
-	if len(topics) == 0 {
-		return m
-	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
+		if ops.WouldBeDenied(ctx, access.Describe, access.Topic, topic) {
+			m.topics[topic] = kerr.TopicAuthorizationFailed
+			continue
+		}
 		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	if len(q.Topics) == 0 {
+		return m
 	}
 	// Use fresh metadata, so that a new partition is not reported as deleted.
 	answer, err := s.Conn.Client.RequestCachedMetadata(ctx, q, time.Nanosecond)
