@@ -42,12 +42,15 @@ const (
 	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
 	// added after the last rebalance. It sets Records.
 	Undiscovered
-	// StalledPartition means that the owner's committed offsets do not advance. It sets the same fields as SlowMember.
+	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as SlowMember.
 	StalledPartition
 	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields.
 	HotPartition
-	// SlowMember means that a member commits slowly or not at all. It sets Member, Records and BehindMs.
+	// SlowMember means that a member is behind. It sets Member, Records and BehindMs.
 	SlowMember
+	// NoProgress means that records wait at unchanged committed offsets, and that nothing shows whether the owner is
+	// blocked or commits rarely. It sets the same fields.
+	NoProgress
 	ExpiredUnread // ExpiredUnread means that records were deleted before the group read them. It sets Records.
 	// MayHaveExpired means that records may have been deleted before a share group finished them. It sets Records
 	// to an upper bound.
@@ -83,7 +86,8 @@ const NormalDelay = 10 * time.Second
 
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
-	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{}}
+	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{},
+		progressAgeMs: map[string]int64{}}
 	c.list, c.isExplained = g.memberCauses()
 	c.isSettled = len(g.eventsWithin(stallAge, clienthistory.Joined, clienthistory.Replaced, clienthistory.SessionTimeout)) == 0
 	for i := range g.Members {
@@ -92,6 +96,9 @@ func (g *Group) Causes() []Cause {
 	for _, p := range g.Offsets {
 		if c.members[p.Member] != nil {
 			c.isRead[p.Topic] = true
+		}
+		if age, ok := c.progressAgeMs[p.Member]; p.UnchangedMs > 0 && (!ok || p.UnchangedMs < age) {
+			c.progressAgeMs[p.Member] = p.UnchangedMs
 		}
 	}
 	for _, p := range g.Offsets {
@@ -125,6 +132,8 @@ type causeCollector struct {
 	isExplained bool
 	// isSettled is true if the members have had their partitions for long enough to commit.
 	isSettled bool
+	// progressAgeMs has, for each member, the time since any of its committed offsets last changed.
+	progressAgeMs map[string]int64
 }
 
 type causeKey struct {

@@ -102,15 +102,13 @@ func (x *Explanation) explainWait(w clienthistory.Wait) {
 func (x *Explanation) explainMemberLag(g *Group, c Cause) {
 	who := c.Member.label()
 	switch c.Reason {
-	case StalledPartition:
-		x.Summary = fmt.Sprintf("%s is in the group, but commits no progress in %s", who, PartitionsText(c.Places))
+	case StalledPartition, NoProgress:
+		x.Summary = fmt.Sprintf("%s is in the group, but has recently committed no progress in %s", who, PartitionsText(c.Places))
 		for _, p := range g.firstPartitions(c) {
 			x.observeUnchanged(g, p)
 		}
 		x.observe("The owner is member %s.", display.Clean(c.Member.Member))
-		if g.has(func(p PartitionLag) bool {
-			return p.Member == c.Member.Member && p.UnchangedMs > 0 && p.UnchangedMs < NormalDelay.Milliseconds()
-		}) {
+		if c.Reason == StalledPartition {
 			x.observe("It does commit progress in another partition.")
 		}
 	case HotPartition:

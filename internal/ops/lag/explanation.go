@@ -40,6 +40,7 @@ var reasonNames = map[Reason]string{
 	StalledPartition:       "stalled partition",
 	HotPartition:           "hot partition",
 	SlowMember:             "slow member",
+	NoProgress:             "no progress committed",
 	ExpiredUnread:          "expired unread",
 	MayHaveExpired:         "may have expired",
 	DroppedRecords:         "dropped",
@@ -75,8 +76,10 @@ var remedies = map[Reason]string{
 		"stopped reading it on purpose, delete the offsets.",
 	Undiscovered: "Consumers discover an added partition at their next metadata refresh, which takes up to five minutes by default. " +
 		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
-	StalledPartition: "The member may be blocked at a record, have paused the partition, commit rarely, or have only aborted " +
+	StalledPartition: "The member may be blocked at a record, have paused the partition, or have only aborted " +
 		"records left. Check its log and the next record, or restart it.",
+	NoProgress: "This is normal for an application that commits rarely, as Flink does at its checkpoints. If it should have " +
+		"committed by now, check its log and the next record.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
 		"records over more keys, or process them faster.",
 	SlowMember: "If its committed offsets advance, the member is catching up or is slower than the producers. If the list of " +
@@ -120,7 +123,7 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.Summary = "Members keep asking for rebalances: " + g.streakText(g.History.Rejoins)
 	case RebalanceHeldUp:
 		x.explainWait(g.History.Wait)
-	case StalledPartition, HotPartition, SlowMember:
+	case StalledPartition, HotPartition, SlowMember, NoProgress:
 		x.explainMemberLag(g, c)
 	default:
 		x.explainPartitions(g, c)

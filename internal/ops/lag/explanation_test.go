@@ -56,8 +56,8 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 		"crashes at a record":    {stableGroup(stuck, crash), "possible poison record", "group seek 'my group' --topic t -p 0 --to 91"},
 		"closes at a record":     {stableGroup(stuck, closed), "possible poison record", "consume t -p 0 -o 90 -n 1"},
 		"crashes with progress":  {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
-		"stalled":                {stableGroup(stuck), "stalled partition", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
-		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "slow member", ""},
+		"commits nothing":        {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
+		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
 		"hot":                    {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
 		"twins":                  {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
 		"refused":                {stableGroup(done, refused), "join refused", "(3 times)"},
@@ -69,6 +69,30 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 		"a record after a pause": {g: stableGroup(at(0, 99, unchanged, young))},
 	} {
 		if cause, text := explained(c.g); cause != c.cause || !strings.Contains(text, c.text) {
+			t.Errorf("%s: %q: %s", name, cause, text)
+		}
+	}
+}
+
+func TestCauses_BlameAMemberOnlyWithEvidence(t *testing.T) {
+	for name, c := range map[string]struct {
+		behind, unchanged, otherUnchanged int64 // in seconds
+		otherOwner                        string
+		want                              string
+	}{
+		"soon after a rare commit":  {15, 15, 15, "m", "no progress committed"},
+		"long after a rare commit":  {290, 290, 290, "m", "no progress committed"},
+		"idle at the last commit":   {40, 3600, 50, "m", "no progress committed"},
+		"another member commits":    {55, 55, 1, "n", "no progress committed"},
+		"commits another partition": {55, 55, 1, "m", "stalled partition"},
+		"behind at its last commit": {300, 15, 15, "m", "slow member"},
+	} {
+		p, other := at(0, 90), at(1, 100)
+		p.BehindMs, p.UnchangedMs = c.behind*1000, c.unchanged*1000
+		other.UnchangedMs, other.Member = c.otherUnchanged*1000, c.otherOwner
+		g := stableGroup(p)
+		g.Offsets = append(g.Offsets, other)
+		if cause, text := explained(g); cause != c.want {
 			t.Errorf("%s: %q: %s", name, cause, text)
 		}
 	}

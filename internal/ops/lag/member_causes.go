@@ -11,7 +11,7 @@ import (
 const (
 	// refusalAge is for how long a refused or fenced member is reported. Many clients give up after one refusal.
 	refusalAge = 10 * time.Minute
-	// stallAge is for how long a committed offset must be unchanged, with a record waiting, to count as stalled.
+	// stallAge is for how long a member must go on committing other partitions, while a record waits, to count as stalled.
 	stallAge = 30 * time.Second
 )
 
@@ -105,9 +105,12 @@ func (p PartitionLag) hasWaited(ms int64) bool {
 
 // slowReason says why the member that owns partition p is behind.
 func (c *causeCollector) slowReason(p PartitionLag) Reason {
+	wasCurrentAtCommit := p.BehindMs-p.UnchangedMs < NormalDelay.Milliseconds()
 	switch {
-	case c.isSettled && p.hasWaited(stallAge.Milliseconds()):
+	case c.isSettled && p.hasWaited(c.progressAgeMs[p.Member]+stallAge.Milliseconds()):
 		return StalledPartition
+	case p.hasWaited(stallAge.Milliseconds()), wasCurrentAtCommit && p.hasWaited(NormalDelay.Milliseconds()):
+		return NoProgress
 	case p.Hot != nil:
 		return HotPartition
 	}
