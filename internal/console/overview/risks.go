@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -18,6 +19,9 @@ import (
 
 // risksTTL is the shortest time for which the doctor's findings are cached while the cluster's health stays the same.
 const risksTTL = 10 * time.Second
+
+// groupRisksTTL is the same for the facts about groups, which change slowly and take requests for every group.
+const groupRisksTTL = 2 * time.Minute
 
 // riskSummary is the part of the doctor's report that the page shows.
 type riskSummary struct {
@@ -52,10 +56,18 @@ func (p *pages) assessRisks(r *console.Request, h healthSummary) riskSummary {
 	v, err := console.CachedIfReady(r, key, every, func(ctx context.Context) (riskSummary, error) {
 		leave := p.riskSlot.acquire(r.Conn.Clock)
 		defer leave()
-		facts, err := doctor.Survey(ctx, r.SlowConn, kadm.NewClient(r.SlowConn.Client), nil)
+		facts, err := doctor.SurveyWithoutGroups(ctx, r.SlowConn, kadm.NewClient(r.SlowConn.Client), nil)
 		if err != nil {
 			return riskSummary{}, err
 		}
+		topics := slices.Clone(facts.Topics) // The next load may outlast this one.
+		groups, err := console.Cached(r, key, max(every, groupRisksTTL), func(ctx context.Context) (doctor.GroupFacts, error) {
+			return doctor.SurveyGroups(ctx, r.SlowConn, topics), nil
+		})
+		if err != nil {
+			facts.UnknownOfClients = append(facts.UnknownOfClients, "the groups were not checked: "+console.Explain(err).Text)
+		}
+		groups.AddTo(&facts)
 		return summariseRisks(risk.Assess(facts)), nil
 	})
 	if err == nil {

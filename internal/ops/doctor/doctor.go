@@ -12,16 +12,17 @@ import (
 )
 
 // Survey gathers the facts about the named topics, or about all topics if none are named, including their
-// producers, groups, mirror links and backups. The doctor and the console's Overview both assess its result.
+// producers, groups, mirror links and backups.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
-	facts, err := surveyWithoutGroups(ctx, a, adm, topics)
+	facts, err := SurveyWithoutGroups(ctx, a, adm, topics)
 	if err == nil {
-		addReaders(ctx, a, &facts)
+		addReaders(ctx, a, &facts, false)
 	}
 	return facts, err
 }
 
-func surveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
+// SurveyWithoutGroups is the part of Survey whose cost does not grow with the number of groups.
+func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
 		return risk.Cluster{}, err
@@ -46,7 +47,7 @@ func surveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, top
 
 // OfTopic assesses the risks of one topic, without looking at its consumer groups.
 func OfTopic(ctx context.Context, a *ops.Conn, adm *kadm.Client, name string) (risk.TopicReport, error) {
-	facts, err := surveyWithoutGroups(ctx, a, adm, []string{name})
+	facts, err := SurveyWithoutGroups(ctx, a, adm, []string{name})
 	if err != nil {
 		return risk.TopicReport{}, err
 	}

@@ -36,13 +36,14 @@ type groupCollector struct {
 	cluster *risk.Cluster
 	topics  map[string]*risk.Topic
 	all     map[kafka.TopicPartition][]risk.GroupPosition
+	// localOnly skips the requests for which a broker may download from the store.
+	localOnly bool
 }
 
 // addReaders adds the groups that have unconsumed records in topics with delete retention, so that the assessment
 // can warn before those records expire.
-func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
-	now := a.Clock.Now()
-	r := &groupCollector{conn: a, cl: a.Client, cluster: c, topics: byName(c.Topics),
+func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster, localOnly bool) {
+	r := &groupCollector{conn: a, cl: a.Client, cluster: c, topics: byName(c.Topics), localOnly: localOnly,
 		all: map[kafka.TopicPartition][]risk.GroupPosition{}}
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
@@ -51,6 +52,21 @@ func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
 	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart },
 		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
+	r.addAges(ctx, source)
+	r.addSizes(ctx)
+	r.addMissed(ctx, source)
+	for at, list := range r.all {
+		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
+	}
+}
+
+// addAges finds out how near the unconsumed records are to retention.ms.
+func (r *groupCollector) addAges(ctx context.Context, source lag.Source) {
+	if r.localOnly {
+		skipped := r.takeEvicted(ctx)
+		defer maps.Copy(r.all, skipped) // The check of retention.bytes still needs them.
+	}
+	now := r.conn.Clock.Now()
 	r.listOffsets(ctx, func(t *risk.Topic) int64 {
 		if t.RetentionMs < 0 {
 			return atStart
@@ -63,11 +79,32 @@ func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	})
 	r.dropMarkers(ctx, source)
 	r.addOldest(ctx, now)
-	r.addSizes(ctx)
-	r.addMissed(ctx, source)
+}
+
+// takeEvicted removes and returns the partitions with evicted records, in which a lookup by time can download from the
+// store. A topic is reported as unknown if a group has yet to consume such records.
+func (r *groupCollector) takeEvicted(ctx context.Context) map[kafka.TopicPartition][]risk.GroupPosition {
+	localStarts := map[*risk.GroupPosition]kafka.Offset{}
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return int64(kafka.TimestampEarliestLocal) },
+		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { localStarts[x] = found })
+	taken := map[kafka.TopicPartition][]risk.GroupPosition{}
+	var names []string
 	for at, list := range r.all {
-		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
+		for i, x := range list {
+			if localStart := localStarts[&list[i]]; localStart > x.Start {
+				taken[at] = list
+				delete(r.all, at)
+				if x.Committed < localStart && r.topics[at.Topic].RetentionMs >= 0 {
+					names = append(names, at.Topic)
+				}
+			}
+		}
 	}
+	if slices.Sort(names); len(names) > 0 {
+		r.unknown("how near groups are to retention.ms was not checked for %s, whose unread records are evicted: "+
+			"`holdfast doctor` checks it", healthcheck.ListNames(slices.Compact(names)))
+	}
+	return taken
 }
 
 func (r *groupCollector) unknown(format string, args ...any) {

@@ -71,7 +71,12 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 func (r *groupCollector) countDeadLetters(ctx context.Context, groups []lag.Group, all map[string]sharesettings.Settings) {
 	slices.SortStableFunc(groups, func(a, b lag.Group) int { return cmp.Compare(b.LeastQueue.DeadLetters, a.LeastQueue.DeadLetters) })
 	for i := range groups {
-		groups[i].Settings = new(all[groups[i].Group])
+		settings := all[groups[i].Group]
+		if t := r.topics[settings.DeadLetterTopic]; r.localOnly && t != nil && t.IsTiered {
+			r.unknown("the dead letters in the tiered topic %s were not counted: `holdfast doctor` counts them", t.Name)
+			continue
+		}
+		groups[i].Settings = &settings
 	}
 	resend.AddCounts(ctx, r.conn, groups)
 }
