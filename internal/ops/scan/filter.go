@@ -2,10 +2,12 @@ package scan
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf16"
@@ -22,7 +24,7 @@ type Filter struct {
 	Value   Text         // Value must be contained in the record's value.
 	Field   *FieldFilter // Field, if not nil, must match the value's JSON.
 	// Header must be contained in the name or value of some header. The form NAME:TEXT also matches a header named
-	// NAME whose value contains TEXT.
+	// NAME whose value contains TEXT, or is the int or long that TEXT gives in decimal. TEXT may be hex after "0x".
 	Header Text
 	// Committed excludes the records that a read_committed consumer would not receive.
 	Committed bool
@@ -117,7 +119,22 @@ func (t Text) isInHeader(name, value []byte) bool {
 	}
 	rest, named := bytes.CutPrefix(t[0], name)
 	rest, parted := bytes.CutPrefix(rest, []byte(":"))
-	return named && parted && bytes.Contains(value, bytes.TrimPrefix(rest, []byte(" ")))
+	if !named || !parted {
+		return false
+	}
+	term := strings.TrimPrefix(string(rest), " ")
+	return term == "" || ParseText(term).isIn(value) || term == decimalOf(value)
+}
+
+// decimalOf returns 4 or 8 bytes as the number that Kafka's deserializers read, and "" for other lengths.
+func decimalOf(b []byte) string {
+	switch len(b) {
+	case 4:
+		return strconv.Itoa(int(int32(binary.BigEndian.Uint32(b))))
+	case 8:
+		return strconv.FormatInt(int64(binary.BigEndian.Uint64(b)), 10)
+	}
+	return ""
 }
 
 // IsSet reports whether the filter has any condition, so that it can exclude records.

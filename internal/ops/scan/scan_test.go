@@ -306,3 +306,15 @@ func FuzzBatch(f *testing.F) {
 		})
 	})
 }
+
+func TestText_FindsBinaryHeadersAsTheyAreShown(t *testing.T) {
+	const int65, long65 = "\x00\x00\x00A", "\x00\x00\x00\x00\x00\x00\x00A"
+	for c, want := range map[[2]string]bool{
+		{"n:65", int65}: true, {"n: 65", long65}: true, {"n:0x0041", long65}: true, {"n:-1", "\xff\xff\xff\xff"}: true,
+		{"n:6", int65}: false, {"m:65", int65}: false, {"n:65", int65 + "x"}: false, {"n:0x42", int65}: false, {"n:0x", int65}: false,
+	} {
+		if ParseText(c[0]).isInHeader([]byte("n"), []byte(c[1])) != want {
+			t.Errorf("%q: want %v", c, want)
+		}
+	}
+}
