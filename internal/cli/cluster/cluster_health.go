@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -112,6 +114,20 @@ func (a *app) printHealth(h health.Health) error {
 		for _, w := range h.Warnings {
 			fmt.Fprintf(out, "  ! %s\n", w)
 		}
+		if wide && len(h.Findings) > 0 {
+			fmt.Fprintf(out, "codes: %s\n", codesOf(h.Findings))
+		}
 		return nil
 	}})
+}
+
+// codesOf lists the code of each kind of finding once.
+func codesOf(findings []finding.Finding) string {
+	var codes []string
+	for _, f := range findings {
+		if !slices.Contains(codes, f.Kind.Code) {
+			codes = append(codes, f.Kind.Code)
+		}
+	}
+	return strings.Join(codes, ", ")
 }

@@ -78,7 +78,7 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 		rows = append(rows, &r.Topics[i])
 	}
 	err = a.Print(command.Listing{Value: r, Rows: rows, Text: func(wide bool) error {
-		_, err := fmt.Fprint(a.Streams.Out, text(&r, wide || len(topics) > 0))
+		_, err := fmt.Fprint(a.Streams.Out, text(&r, wide || len(topics) > 0, wide))
 		return err
 	}})
 	switch {

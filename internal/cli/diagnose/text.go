@@ -22,8 +22,8 @@ const (
 	fixesShown    = 3 // fixesShown is the number of topics for which one finding prints its fix commands.
 )
 
-// text formats the risk report for people. If `whole` is set, nothing is left out.
-func text(report *risk.Report, whole bool) string {
+// text formats the risk report for people. If `whole` is set, nothing is left out. `withCodes` adds each finding's code.
+func text(report *risk.Report, whole, withCodes bool) string {
 	var out strings.Builder
 	rest, isLocal := report.WithoutLocalhost()
 	if isLocal {
@@ -50,6 +50,9 @@ func text(report *risk.Report, whole bool) string {
 			break
 		}
 		writeFinding(&out, f, whole)
+		if withCodes {
+			fmt.Fprintf(&out, "  code: %s\n", f.Kind.Code)
+		}
 	}
 	if report.Replacement != nil {
 		writeReplacement(&out, report.Replacement)
