@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/security/access"
 )
 
 // MayOnCluster reports whether the user may perform an operation on the cluster. The check does not cause a denial in
@@ -45,12 +47,35 @@ func (r *Request) NeedOnTopic(t kadm.TopicDetail, op kadm.ACLOperation) error {
 	return nil
 }
 
+// NamingPermission wraps the handler of a page that needs a permission on the topic in its path. If a broker denies a
+// request, and the user lacks that permission, the error names it.
+func NamingPermission(op access.Operation, handler func(*Request) error) func(*Request) error {
+	return func(r *Request) error {
+		err, topic := handler(r), r.PathValue("topic")
+		_, isNamed := errors.AsType[*permissionError](err)
+		if topic == "" || isNamed || !errors.Is(err, kerr.TopicAuthorizationFailed) || r.Allows(op, access.Topic, topic) {
+			return err
+		}
+		return r.lacks(kerr.TopicAuthorizationFailed, kadm.ACLOperation(op), "topic "+topic)
+	}
+}
+
+// permissionError is one of Kafka's authorization errors, with a text that names the missing permission.
+type permissionError struct {
+	code error
+	text string
+}
+
+func (e *permissionError) Error() string { return display.Clean(e.text) }
+
+func (e *permissionError) Unwrap() error { return e.code }
+
 func (r *Request) lacks(code error, op kadm.ACLOperation, resource string) error {
 	var name strings.Builder // ALTER_CONFIGS becomes AlterConfigs, as in Kafka's documentation.
 	for word := range strings.SplitSeq(op.String(), "_") {
 		name.WriteString(word[:1] + strings.ToLower(word[1:]))
 	}
-	return &ops.BrokerError{Err: code, Message: fmt.Sprintf("%s needs the %s permission on %s", r.User, name.String(), resource)}
+	return &permissionError{code: code, text: fmt.Sprintf("%s needs the %s permission on %s", r.User, name.String(), resource)}
 }
 
 // IsInClear reports whether the connection is one on which the console accepts no password, because it is neither

@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/report"
 )
@@ -83,8 +84,9 @@ func (c *Console) page(templates *template.Template, handler func(*Request) erro
 		ctx, cancel := context.WithCancelCause(q.Context())
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
-		r := &Request{Request: q.WithContext(ctx), User: v.user, console: c, w: w, templates: templates,
+		r := &Request{User: v.user, console: c, w: w, templates: templates,
 			entry: e, visitor: v, cancel: cancel, releaseSlot: func() {}}
+		r.Request = q.WithContext(ops.WithPermissions(ctx, r.Allows))
 		r.timeoutTimer = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
 		defer r.timeoutTimer.Stop()
 		r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, handler) }))
@@ -120,7 +122,7 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	}
 	defer done()
 	r.Conn, r.SlowConn, r.Admin = clients.conn, clients.slowConn, kadm.NewClient(clients.conn.Client)
-	return handler(r)
+	return NamingPermission(access.Describe, handler)(r)
 }
 
 // NewClient returns a new Kafka client that acts as the user, for consuming or producing in this request only. The

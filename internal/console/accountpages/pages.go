@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/account"
+	"holdfast/internal/security/access"
 )
 
 var (
@@ -30,7 +31,7 @@ func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
 		Style:     style,
-		TopicTabs: []console.Link{{Title: "Account", URL: "/account"}},
+		TopicTabs: []console.Link{{Title: "Account", URL: "/account", If: console.AllowedOnCluster(access.Describe)}},
 		Routes:    map[string]func(*console.Request) error{"GET /topics/{topic}/account": showAccount},
 	}
 }

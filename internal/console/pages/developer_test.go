@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"html"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -63,6 +65,22 @@ func TestDeveloper(t *testing.T) {
 	t.Run("offers", func(t *testing.T) {
 		says(t, ann.Get("/"), "pay-dead", "!Overview")
 		followLinks(t, ann, "/", map[string]bool{})
+		ann.Get("/transactions")
+		ann.Get("/topics/last") // The audit log is written in the background, so this denial marks the end.
+		var log []byte
+		c.Await("the last denial is logged", func() bool {
+			log, _ = os.ReadFile(filepath.Join(c.Dir(0), "audit.log"))
+			return strings.Contains(string(log), `"name":"last"`)
+		})
+		if denials := regexp.MustCompile(`"refused","principal":"User:ann".*`).FindAll(log, -1); len(denials) != 1 {
+			t.Errorf("browsing has caused denials: %s", denials)
+		}
+	})
+	t.Run("forbidden topic", func(t *testing.T) {
+		for path, permission := range map[string]string{"accounts": "Describe", "accounts/account": "Describe",
+			"accounts/records": "Read", "accounts/records/0/0": "Read", "pay-dead/settings": "DescribeConfigs"} {
+			says(t, ann.Get("/topics/"+path), "User:ann needs the "+permission+" permission on topic", "!AUTHORIZATION_FAILED")
+		}
 	})
 	t.Run("bytes", func(t *testing.T) {
 		says(t, ann.Get(records+"/0/0"), "Root cause: NoSuchAccount", "Caused by: NoSuchAccount", "Müller", "as a long: 4711")
@@ -81,7 +99,8 @@ func TestDeveloper(t *testing.T) {
 		says(t, ann.Get("/topics/pay-dead/consumers"), "pay Empty")
 		says(t, admin.Get("/topics/accounts/consumers"), "No group found")
 		admin.Await("/topics/accounts/records", "Compaction")
-		says(t, admin.Get(records), "!Compaction")
+		says(t, admin.Get(records), "!Compaction", " Account ")
+		says(t, ann.Get(records), "! Account ")
 	})
 	t.Run("order", func(t *testing.T) {
 		admin.Await("/topics", "State accounts")

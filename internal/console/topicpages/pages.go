@@ -31,7 +31,7 @@ func Pages() console.PageSet {
 			"GET /topics/{topic}/partitions":     showTopic,
 			"GET /topics/{topic}/traffic":        showTraffic,
 			"GET /topics/{topic}/partitions/{n}": showPartition,
-			"GET /topics/{topic}/settings":       showTopicSettings,
+			"GET /topics/{topic}/settings":       console.NamingPermission(access.DescribeConfigs, showTopicSettings),
 			"GET /topics/{topic}/compaction":     showCompaction,
 			"GET /brokers":                       showBrokers,
 			"GET /brokers/{id}":                  showBroker,

@@ -56,7 +56,7 @@ func TestPages_ListUsersRulesAndQuotas_ToThoseWhoMaySeeThem(t *testing.T) {
 	must(t, set[0].Err)
 
 	b := c.Login("admin")
-	want(t, b.Get("/users"), http.StatusOK, "ACLs are enforced", "ann SCRAM-SHA-256 1", "everybody none 1", "<img src=x")
+	want(t, b.Get("/users"), http.StatusOK, "ACLs are enforced", "ann SCRAM-SHA-256 2", "everybody none 1", "<img src=x")
 	want(t, b.Get("/users?q=AN"), http.StatusOK, "ann", "!everybody")
 	want(t, b.Get("/rules"), http.StatusOK, "ann read, write topic orders-* anywhere", "everybody not read topic pay 10.0.0.7")
 	want(t, b.Get("/rules?topic=orders-eu"), http.StatusOK, "orders-*", "!10.0.0.7")

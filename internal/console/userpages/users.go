@@ -21,7 +21,7 @@ type user struct {
 	Name       string
 	Login      string // Login is the name under which the SCRAM credentials are stored, or empty if there are none.
 	Mechanisms []string
-	Rules      int // Rules is the user's number of rows on the ACL page.
+	Rules      int // Rules counts the user's ACLs. A row of the ACL page has one for each operation.
 }
 
 type usersPage struct {
@@ -73,7 +73,7 @@ func loadUsers(ctx context.Context, r *console.Request) ([]*user, error) {
 		if found[l.User] == nil {
 			found[l.User] = &user{Name: l.User}
 		}
-		found[l.User].Rules++
+		found[l.User].Rules += len(l.Operations)
 	}
 	return slices.SortedFunc(maps.Values(found), func(x, y *user) int { return cmp.Compare(x.Name, y.Name) }), nil
 }

@@ -10,10 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
+	"holdfast/internal/security/access"
 )
 
 // Floor returns the cluster's floor for topics. With an error, it returns a floor that refuses nothing.
 func Floor(ctx context.Context, adm *kadm.Client) (config.Floor, error) {
+	if ops.WouldBeDenied(ctx, access.DescribeConfigs, access.Cluster, access.ClusterName) {
+		return config.Floor{}, fmt.Errorf("describe the cluster's settings: %w", kerr.ClusterAuthorizationFailed)
+	}
 	all, err := adm.DescribeBrokerConfigs(ctx)
 	if err == nil && len(all) > 0 {
 		err = all[0].Err

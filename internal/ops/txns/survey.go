@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
 
@@ -132,16 +133,12 @@ func (f *Findings) keep(c Selector) {
 // leaders before the coordinators. A transaction that ends in between is then young, which distinguishes it from a
 // transaction that no coordinator knows.
 func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, choose func() ([]string, error)) (*Findings, error) {
-	m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
-	// A user who may describe a transactional id may still lack permission for __transaction_state.
-	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden {
-		m, err = adm.BrokerMetadata(ctx)
-	}
+	m, err := coordinatorMetadata(ctx, adm)
 	if err != nil {
 		return nil, err
 	}
 	var endpoints []ops.Door
-	if !f.noReports {
+	if !f.noReports && !ops.WouldBeDenied(ctx, access.Describe, access.Cluster, access.ClusterName) {
 		endpoints = a.Doors(ctx, adm, m.Brokers)
 	}
 	coordinators := m.Topics[kafka.TransactionsTopic]
@@ -168,6 +165,18 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 	}
 	f.List = Merge(described, reports, a.Clock.Now())
 	return f, nil
+}
+
+// coordinatorMetadata returns the brokers, and __transaction_state if the user may describe it. A user who may
+// describe a transactional id may still lack that permission.
+func coordinatorMetadata(ctx context.Context, adm *kadm.Client) (kadm.Metadata, error) {
+	if !ops.WouldBeDenied(ctx, access.Describe, access.Topic, kafka.TransactionsTopic) {
+		m, err := adm.Metadata(ctx, kafka.TransactionsTopic)
+		if _, hidden := errors.AsType[*kadm.AuthError](err); !hidden {
+			return m, err
+		}
+	}
+	return adm.BrokerMetadata(ctx)
 }
 
 func (f *Findings) noteMissing(format string, args ...any) {
