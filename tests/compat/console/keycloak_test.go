@@ -172,6 +172,7 @@ func TestConsoleKeycloak(t *testing.T) {
 			t.Errorf("the service account's write gives %v", err)
 		}
 		p.Go(s.base + "/")
+		p.ClickText("summary", "warning")
 		p.Await("main", service)
 	})
 	t.Run("an optional groups claim spares the service account", func(t *testing.T) {
