@@ -155,6 +155,9 @@ func expectText(line string, read func(string) (string, error)) (string, error) 
 
 var saysUnknown = regexp.MustCompile(`(?i)\b(unknown|not known|has not (said|reported)|cannot be read)\b`)
 
+// mayBeUnknown matches the version of franz-go in a test program, and the traffic in a cluster's first minutes.
+var mayBeUnknown = regexp.MustCompile(`(?i)kgo unknown|traffic is not known[:.] the brokers have been running for less than`)
+
 func TestAllFeatures_NothingFailsOrIsUnknown(t *testing.T) {
 	t.Parallel()
 	f := startAllFeatures(t)
@@ -170,7 +173,7 @@ func TestAllFeatures_NothingFailsOrIsUnknown(t *testing.T) {
 	polling.Within(forever).Every(time.Second).UntilNil(t, "all commands and pages work", func() (all error) {
 		for line, read := range pending {
 			text, err := expectText(line, read)
-			text = strings.ReplaceAll(text, "kgo unknown", "") // In a test program, franz-go does not know its own version.
+			text = mayBeUnknown.ReplaceAllString(text, "")
 			if found := saysUnknown.FindString(text); err == nil && found != "" {
 				err = fmt.Errorf("it says %q: %s", found, text)
 			}
