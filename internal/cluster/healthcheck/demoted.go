@@ -44,7 +44,8 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) finding.Findin
 	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
 	if d.Rank == meta.DemotedAsCutOff {
 		return finding.Demoted.Newf("broker %d is demoted since %s: most "+
-			"other brokers could not reach it. It comes back when they have reached it for %s", d.Broker, since, units.Duration(d.Probation))
+			"other brokers could not reach it. It comes back when they have reached it for %s",
+			d.Broker, since, units.Duration(d.Probation))
 	}
 	if d.Rank == meta.DemotedByHand {
 		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
