@@ -41,11 +41,20 @@ type riskCache struct {
 func (a *riskCache) tallyOf(c risk.Cluster, topics []*meta.Topic, settings *config.Broker) risk.Tally {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	same := a.settings == settings && a.cluster.NoController == c.NoController && reflect.DeepEqual(a.cluster.Members, c.Members) &&
+	same := a.settings == settings && a.cluster.NoController == c.NoController && equalMembers(a.cluster.Members, c.Members) &&
 		slices.Equal(a.cluster.Broken, c.Broken) && slices.Equal(a.topics, topics)
 	if !same {
 		a.cluster, a.topics, a.settings = c, topics, settings
 		a.tally = risk.TallyOf(c, risk.TopicsOf(topics, settings))
 	}
 	return a.tally
+}
+
+// equalMembers compares through pointers, because passing values to reflect allocates.
+func equalMembers(a, b []risk.Member) bool {
+	equal := len(a) == len(b)
+	for i := 0; equal && i < len(a); i++ {
+		equal = reflect.DeepEqual(&a[i], &b[i])
+	}
+	return equal
 }
