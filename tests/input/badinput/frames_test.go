@@ -101,7 +101,7 @@ func TestBadFrames(t *testing.T) {
 	rig.Record(t, rig.Result{What: "malformed frames, each on a fresh connection and behind a good request", Rounds: len(badFrames), Seconds: time.Since(began).Seconds()})
 }
 
-var reasonGiven = regexp.MustCompile(`closing connection: (unsupported request" .*key=\S+ version=\S+|.* (reason|error)=("[^"]+"|\w+))`)
+var reasonGiven = regexp.MustCompile(`closing connection: (unsupported request" .*request=.+ version=\S+|.* (reason|error)=("[^"]+"|\w+))`)
 
 // linesAbout are the lines of the broker's log that name this client.
 func (b *broker) linesAbout(c *conn) (lines []string) {
