@@ -187,7 +187,7 @@ func TestUserGroups_ValidatingAnUndeleteIsNotAuditedAsADeletion(t *testing.T) {
 			code := ask[*kmsg.CreateTopicsResponse](eve, q).Topics[0].ErrorCode
 			time.Sleep(5 * time.Second)
 			log, err := vfs.ReadFile(l.ground.FS, "/audit.log", 1<<20)
-			if code != 0 || err != nil || strings.Contains(strings.ToLower(string(log)), `"operation":"delete"`) == q.ValidateOnly {
+			if code != 0 || err != nil || strings.Contains(string(log), `"operation":"DELETE"`) == q.ValidateOnly {
 				t.Errorf("validate only: %t, error code %d, %v:\n%s", q.ValidateOnly, code, err, log)
 			}
 		}
