@@ -162,10 +162,10 @@ var (
 		Remedy: "[Enforce ACLs](../guide/acls.md), or replace those that match nothing. [ACLs for " +
 			"groups](../guide/acls.md#acls-for-groups-of-users) need a finalised upgrade and " +
 			"`sasl.oauthbearer.groups.claim.name`."})
-	IncompleteUserGroups = security.declare(Kind{Code: "incomplete-user-groups", Severity: Warning, Check: "user groups",
-		NamesClients: true,
-		Meaning:      "In the last five minutes, a DENY for a group has refused users because their tokens have no complete list of groups.",
-		Remedy:       "[Have the provider send the list, or make the claim optional](../guide/acls.md#acls-for-groups-of-users)."})
+	IncompleteUserGroups = security.declare(Kind{Code: "incomplete-user-groups", Severity: Warning,
+		Check: "user groups", NamesClients: true,
+		Meaning: "In the last five minutes, a DENY for a group has refused users because their tokens have no complete list of groups.",
+		Remedy:  "[Have the provider send the list, or make the claim optional](../guide/acls.md#acls-for-groups-of-users)."})
 	AccessSettingsDiffer = security.declare(Kind{Code: "access-settings-differ", Severity: Warning,
 		Lines:   []string{"access settings: ..."},
 		Meaning: "A client's permissions depend on the broker.",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -33,7 +34,7 @@ func TestHistory_OfAClassicGroup(t *testing.T) {
 	r.leaveBecause("closing", "c", "d")
 	r.join(joinRequest("a"))
 	for i := range 12 {
-		r.heartbeat("b", 1)
+		r.want("heartbeat", r.heartbeat("b", 1), kafka.ErrRebalanceInProgress)
 		w := r.m.Report(r.now, "g").Wait
 		r.want("awaited", w.Count, 1)
 		r.want("wait", []any{w.Members[0].Member, w.ElapsedMs, w.RemainingMs}, []any{"b", i * 5000, 60_000 - i*5000})

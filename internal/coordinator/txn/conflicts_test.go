@@ -22,7 +22,7 @@ func TestConflicts_NameBothHosts(t *testing.T) {
 	d.must(d.add("x", b, part(0)))
 	d.pass(2 * minute)
 	d.deliver()
-	d.add("x", b, part(0))
+	d.want("the producer that timed out", d.add("x", b, part(0)), kafka.ErrProducerFenced)
 	if got := d.m.Conflicts(d.now + wallAhead); len(got) > 0 {
 		t.Errorf("after a restart and a timeout: %+v", got)
 	}
