@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -130,6 +131,23 @@ func TestCtrlCDuringTheCreationLeavesNoTopic(t *testing.T) {
 	if s.TopicInfo("mine") != nil {
 		t.Error("the topic is left")
 	}
+}
+
+func TestSuggestedCommandsKeepTheClientFile(t *testing.T) {
+	s, file := newBenchCluster(t), filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, []byte("client.id=test\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	flags := " -b " + s.ListenAddrs()[0] + " -F " + file + "\n"
+	s.interruptAt(3)
+	s.bench("--keep -X client.id=hidden -F "+file+untilCtrlC, 0, "--now"+flags)
+}
+
+func TestADeniedCreationNamesAllPermissions(t *testing.T) {
+	s := newBenchCluster(t)
+	s.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	s.bench("", 1, "acl create USER --allow create,write,read,delete,describe-configs --topic 'holdfast-bench-*'`")
+	s.bench("--topic mine", 1, "--topic mine`")
 }
 
 func TestTheDurationEndsARun(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -52,8 +51,7 @@ func (t *topic) create(ctx context.Context) error {
 		return failure.WithFix(fmt.Errorf("topic %s exists already, and bench writes only to a topic of its own", t.name),
 			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("bench").With("--existing-topic", t.name))
 	case answer.Err != nil && !errors.Is(err, kerr.RequestTimedOut):
-		return failure.WithFix(fmt.Errorf("create topic %s: %s", t.name, display.Detailed(err, answer.ErrMessage)),
-			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
+		return a.ExplainTestTopic(answer, "create,write,read,delete,describe-configs", cmp.Or(a.topic.New, "holdfast-bench-*"))
 	case err != nil:
 		return failure.WithFix(fmt.Errorf("create topic %s: %w", t.name, err),
 			"It may have been created all the same. If it is new and empty, `%s` removes it.", t.deleteCommand())
@@ -164,15 +162,7 @@ func (t *topic) remove(ctx context.Context) error {
 	return errors.New(display.Detailed(err, display.Deref(answer.Topics[0].ErrorMessage)))
 }
 
-// deleteCommand returns the command line with which the user can delete the topic. Authentication flags are left
-// out, because they may contain a password.
+// deleteCommand returns the command line with which the user can delete the topic.
 func (t *topic) deleteCommand() fmt.Stringer {
-	line := shell.Program(t.app.Called(), "topic delete", t.name).With("--now")
-	if t.app.Profile != "" {
-		line = line.With("--profile", t.app.Profile)
-	}
-	if len(t.app.Brokers) > 0 {
-		line = line.With("-b", strings.Join(t.app.Brokers, ","))
-	}
-	return line
+	return shell.Program(t.app.Called(), "topic delete", t.name).With("--now").With(t.app.ClusterFlags()...)
 }

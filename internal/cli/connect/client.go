@@ -54,6 +54,21 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 	}
 }
 
+// ClusterFlags returns this command's --profile, -b and -F, with which a suggested command reaches the same cluster
+// as the same user. It leaves out -X, which may contain a password.
+func (a *App) ClusterFlags() (flags []any) {
+	if a.Profile != "" {
+		flags = append(flags, "--profile", a.Profile)
+	}
+	if len(a.Brokers) > 0 {
+		flags = append(flags, "-b", strings.Join(a.Brokers, ","))
+	}
+	if a.file != "" {
+		flags = append(flags, "-F", a.file)
+	}
+	return flags
+}
+
 // localBroker is who is asked when nobody says whom: the first broker of dev, and where
 // that one is dead or frozen, the next that answers.
 func localBroker(s ops.Secured) (brokers, silent []string) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
@@ -107,6 +108,18 @@ func (n Needs) Explain(err error) error {
 		return &failure.Failure{Code: f.Code, Err: err, Fix: strings.TrimSuffix(advice+"\n"+f.Fix, "\n"), Silent: f.Silent}
 	}
 	return failure.WithFix(err, "%s", advice)
+}
+
+// ExplainTestTopic returns the error for a test topic that the cluster has refused to create. If an ACL is missing, it
+// suggests one with all `operations` of the test on `pattern`, because the next run may choose another name.
+func (a *App) ExplainTestTopic(refusal kadm.CreateTopicResponse, operations, pattern string) error {
+	fix := "-p, -r and --set change what is asked for."
+	if errors.Is(refusal.Err, kerr.TopicAuthorizationFailed) {
+		fix = fmt.Sprintf("An administrator allows the whole test with `%s`.",
+			shell.Holdfast("acl create", cmp.Or(a.AdminLogin().User, "USER")).With("--allow", operations, "--topic", pattern))
+	}
+	return failure.WithFix(fmt.Errorf("create topic %s: %s", refusal.Topic, display.Detailed(refusal.Err, refusal.ErrMessage)),
+		"%s --existing-topic takes a topic that was created for you.", fix)
 }
 
 // names returns the names of the resources from the command line, or nil if it names none or uses patterns.

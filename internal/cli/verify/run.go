@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -63,23 +62,11 @@ func (a *app) run(ctx context.Context) error {
 		return explainRefusal(halt)
 	}
 	err = a.report(a.readBack(ctx, w))
-	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.clusterFlags()...))
+	a.Talk("to check again: %s", shell.Program(a.Called(), "verify").With("--check", name).With(a.ClusterFlags()...))
 	if a.topic.Existing == "" {
-		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.clusterFlags()...))
+		a.Talk("to clean up:    %s", shell.Program(a.Called(), "topic delete", load.Topic).With("--now").With(a.ClusterFlags()...))
 	}
 	return err
-}
-
-// clusterFlags returns the flags that selected the cluster, for use in suggested commands. Authentication flags are
-// left out, because they may contain a password.
-func (a *app) clusterFlags() (flags []any) {
-	if a.Profile != "" {
-		flags = append(flags, "--profile", a.Profile)
-	}
-	if len(a.Brokers) > 0 {
-		flags = append(flags, "-b", strings.Join(a.Brokers, ","))
-	}
-	return flags
 }
 
 func createFile(name string) (*os.File, error) {

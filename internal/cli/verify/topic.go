@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -79,8 +80,7 @@ func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.M
 		return m, failure.WithFix(fmt.Errorf("topic %s exists already, and verify writes only to a topic of its own", name),
 			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("verify").With("--existing-topic", name))
 	case answer.Err != nil:
-		return m, failure.WithFix(fmt.Errorf("create topic %s: %s", name, display.Detailed(err, answer.ErrMessage)),
-			"-p, -r and --set change what is asked for. --existing-topic takes a topic that was created for you.")
+		return m, a.ExplainTestTopic(answer, "create,write,read,describe-configs", cmp.Or(a.topic.New, "holdfast-verify-*"))
 	case err != nil:
 		return m, fmt.Errorf("create topic %s: %w", name, err)
 	}

@@ -110,6 +110,22 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 	}
 }
 
+func TestSuggestedCommandsKeepTheClientFile(t *testing.T) {
+	s, file := newVerifyCluster(t), filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, []byte("client.id=test\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	flags := " -b " + s.ListenAddrs()[0] + " -F " + file + "\n"
+	s.verify("--duration 1ns --rate 1 -p 30 --file FILE -X client.id=hidden -F "+file, 11, "--check "+s.file+flags, "--now"+flags)
+}
+
+func TestADeniedCreationNamesAllPermissions(t *testing.T) {
+	s := newVerifyCluster(t)
+	s.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	s.verify("--file FILE", 1, "acl create USER --allow create,write,read,describe-configs --topic 'holdfast-verify-*'`")
+	s.verify("--topic mine --file FILE", 1, "--topic mine`")
+}
+
 func TestTheDurationEndsARun(t *testing.T) {
 	newVerifyCluster(t).verify("--duration 1ns --rate 1 -p 30 --file FILE", 11, "nothing was tested there")
 }
