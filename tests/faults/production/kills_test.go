@@ -15,7 +15,7 @@ import (
 )
 
 // Java's and librdkafka's producers write to a plain and a tiered topic, while the brokers are killed in turn. A full
-// run lasts ten minutes. No write may fail, and every record must be read once.
+// run lasts about ten minutes. No write may fail, and every record must be read once.
 func TestProducersOutliveLeaders(t *testing.T) {
 	java := &producer{name: "Java", cmd: rig.KafkaTool(t.Context(), t, "testdata/Produce.java")}
 	librdkafka := &producer{name: "librdkafka", cmd: schemas.Python(t.Context(), t, "testdata/produce.py")}
@@ -38,8 +38,8 @@ func TestProducersOutliveLeaders(t *testing.T) {
 		}
 		awaitWrites()
 
-		began, kills, length := time.Now(), 0, time.Duration(rig.Rounds(t, 2, 60))*10*time.Second
-		for ; kills < len(c.Nodes) || time.Since(began) < length; kills++ {
+		began, kills, rounds := time.Now(), 0, rig.Rounds(t, 3, 51)
+		for ; kills < max(len(c.Nodes), rounds); kills++ {
 			victim, witness := c.Nodes[kills%len(c.Nodes)], c.Nodes[(kills+1)%len(c.Nodes)]
 			spreadLeaders(t, c, events.Name, production.Tiered.Name)
 			awaitWrites()
