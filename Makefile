@@ -36,7 +36,7 @@ GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 EVERYDAY := dev build changed test gen fmt lint check
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules lint fuzz check accident rigs prove prove-core prove-oldest bench gen screenshots dist install clean
+.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules lint fuzz check accident rigs prove prove-core prove-suites prove-oldest prove-check bench gen screenshots dist install clean
 
 help: ## this list
 	@list() { awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }'; }; \
@@ -100,6 +100,7 @@ lint: rules ## the house rules, the checks of go vet on all code, and golangci-l
 
 gen: ## renew the generated code, the reference pages, the list of packages and the golden files
 	go run ./internal/protocol/wire/gen
+	go run ./tests/prove -render
 	go run ./tools/reference
 	$(TEST) $(GOLDEN_PACKAGES) -run '$(GOLDEN_TESTS)' -update
 
@@ -121,14 +122,21 @@ accident: ## the classic accident with three real brokers: it happens where it i
 rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
 	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, promtool, micromamba)
+prove: ## the promises of proof.md, in about 45 minutes on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
 	go run ./tests/prove $(PROVEFLAGS)
 
-prove-core: ## what the README promises, in half an hour on a quiet machine; writes these rows of proof.md (needs root, kcat, Chromium)
+# An older name of prove.
+prove-core:
 	go run ./tests/prove -core $(PROVEFLAGS)
 
-prove-oldest: ## half an hour of new worlds, fuzzing and the oldest rows of proof.md, which it renews; PROVEFLAGS='-within 10m' (needs what prove needs)
+prove-suites: ## every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, promtool, micromamba)
+	go run ./tests/prove -suites $(PROVEFLAGS)
+
+prove-oldest: ## half an hour of new worlds, fuzzing and the suites that ran longest ago; PROVEFLAGS='-within 10m' (needs what prove-suites needs)
 	go run ./tests/prove -oldest $(PROVEFLAGS)
+
+prove-check: ## whether the saved results allow a release: every promise has passed on this product code, and no suite has failed
+	@go run ./tests/prove -check
 
 bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (hours on a quiet machine; needs root)
 	go run ./tests/performance/bench $(BENCHFLAGS)

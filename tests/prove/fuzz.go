@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -20,7 +21,7 @@ const fuzzedName = "tests/prove/fuzzed.txt"
 // fuzzTargets returns all fuzz targets as "DIRECTORY FuzzName". The list is sorted, which keeps a package's targets
 // together, because each package must be recompiled for fuzzing.
 func fuzzTargets() (targets []string, err error) {
-	found, err := git("grep", "--only-matching", "--extended-regexp", `^func Fuzz\w+`, "--", "*_test.go")
+	found, err := git(rig.Root(), "grep", "--only-matching", "--extended-regexp", `^func Fuzz\w+`, "--", "*_test.go")
 	if err != nil {
 		return nil, fmt.Errorf("list the fuzz targets: %w", err)
 	}
@@ -34,7 +35,7 @@ func fuzzTargets() (targets []string, err error) {
 
 // planFuzzing returns one run for each fuzz target, starting after the target `last` and wrapping around. `last`
 // need not exist any more.
-func planFuzzing(targets []string, last string) (runs []*outcome) {
+func planFuzzing(targets []string, last string) (runs []*run) {
 	inPackage := map[string]int{}
 	for _, target := range targets {
 		inPackage[strings.Fields(target)[0]]++
@@ -49,39 +50,32 @@ func planFuzzing(targets []string, last string) (runs []*outcome) {
 		// message, would use most of the fuzzing time.
 		lasts := min(max(2*time.Minute/time.Duration(inPackage[pkg]), time.Second), 10*time.Second).Round(time.Second)
 		args := []string{"-fuzz", "^" + name + "$", "-fuzztime", lasts.String(), "-fuzzminimizetime", "10s"}
-		runs = append(runs, &outcome{suite: suite{name: target, pkg: pkg, args: args, alone: true}, tests: "^$", small: true})
+		runs = append(runs, &run{suite: suite{name: target, pkg: pkg, args: args}, tests: "^$", size: small, limit: shortLimit})
 	}
 	return runs
 }
 
-// fuzzInTurn starts fuzz targets one after another until fuzzing's share of the budget is spent. It returns the
-// turns that were started, and the name of the last target that the end of the run did not interrupt.
-func fuzzInTurn(ctx context.Context, runs []*outcome, b budget, run func(context.Context, *outcome)) (turns []*turn, last string) {
-	for began := time.Now(); len(turns) < len(runs) && time.Since(began) < b.share() && ctx.Err() == nil; {
-		o := runs[len(turns)]
-		t := &turn{runs: []*outcome{o}}
-		t.take(ctx, b.turn(), run)
-		turns = append(turns, t)
-		if t.status != outOfBudget {
-			last = o.suite.name
-		}
-	}
-	return turns, last
-}
-
-// fuzz runs fuzz targets, continuing after the last target of the previous run, and records where it has stopped.
-func fuzz(ctx context.Context, b budget, run func(context.Context, *outcome)) ([]*turn, error) {
+// fuzz starts fuzz targets for the given time, continuing after the last target of the previous run. A failure needs
+// no record, because Go saves the input in testdata, where it fails the package's tests.
+func (r *runner) fuzz(ctx context.Context, during time.Duration) error {
 	targets, err := fuzzTargets()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	before, err := os.ReadFile(filepath.Join(rig.Root(), fuzzedName))
+	last, err := os.ReadFile(filepath.Join(r.store.root, fuzzedName))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	turns, last := fuzzInTurn(ctx, planFuzzing(targets, strings.TrimSpace(string(before))), b, run)
-	if last == "" {
-		return turns, nil
+	began := time.Now()
+	for _, x := range planFuzzing(targets, strings.TrimSpace(string(last))) {
+		if time.Since(began) >= during || ctx.Err() != nil {
+			break
+		}
+		x.execute(ctx, os.Environ(), r.out)
+		if failures := x.failures(); len(failures) > 0 {
+			err = errors.Join(err, fmt.Errorf("fuzz %s: %s", x.suite.pkg, failures[0]))
+		}
+		err = errors.Join(err, r.store.locked(func() error { return r.store.write(fuzzedName, x.suite.name+"\n") }))
 	}
-	return turns, writeBelowRoot(fuzzedName, last+"\n")
+	return err
 }

@@ -4,59 +4,63 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"slices"
-	"strconv"
 	"time"
 )
 
-// proveOldest implements the flag -oldest. Until the time budget is spent, it runs randomized cluster simulations
-// with new seeds, some fuzz targets, and then the promises (tested guarantees) whose results are oldest.
-func (o options) proveOldest(ctx context.Context, p *proof, rows page, env []string, w io.Writer) error {
-	ctx, cancel := context.WithDeadline(ctx, p.began.Add(time.Duration(o.budget)-stopGrace))
+// runOldest runs the worlds, some fuzz targets, and then the other suites in order, until the time is spent.
+func (r *runner) runOldest(ctx context.Context, jobs []*job, o options, began time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, began.Add(o.within-stopGrace))
 	defer cancel()
-	if os.Getenv("HOLDFAST_RIG_SEED") == "" { // Use a new seed, so that even runs with small counts try new fault schedules.
-		env = append(env, fmt.Sprint("HOLDFAST_RIG_SEED=", p.began.Unix()))
-	}
-	run := aloud(w)
-	worlds, others := o.planTurns(rows, rows.oldestFirst(commitTimes()), env...)
-	takeTurns(ctx, worlds, o.lanes, o.budget.turn(), run)
-	fuzzed, err := fuzz(ctx, o.budget, run)
-	takeTurns(ctx, others, o.lanes, o.budget.turn(), run)
-	for _, t := range slices.Concat(worlds, fuzzed, others) {
-		if t.status == notBegun {
-			continue
-		}
-		for _, r := range t.runs {
-			p.runs = append(p.runs, *r)
-		}
-		if t.promise.text != "" {
-			rows.renew(t, *p)
-			fmt.Fprintf(w, "== %s: %s\n", statusTexts[t.status], t.promise.text)
+	var worlds, others []*job
+	for _, j := range jobs {
+		if j.runs[0].suite.lasting != nil {
+			worlds = append(worlds, j)
+		} else {
+			others = append(others, j)
 		}
 	}
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return errInterrupted
-	}
-	return err
+	schedule(ctx, worlds, 1, r.runJob)
+	err := r.fuzz(ctx, o.within/10)
+	tooLong := takeTurns(ctx, others, o.lanes, r.runJob)
+	return errors.Join(err, r.store.update(func(all results) { all.markCutOff(tooLong) }))
 }
 
-var statusTexts = map[turnStatus]string{
-	finished:    "tried",
-	outOfBudget: "cut off by the end of the run",
-	tooLong:     "too long for a turn; the next one has small counts, and make prove has no limit",
+// takeTurns runs suites until the deadline of ctx. It returns those that had half of the time and did not finish,
+// because they would hold up the others in every run.
+func takeTurns(ctx context.Context, jobs []*job, lanes int, runJob func(context.Context, *job)) (tooLong []string) {
+	began := time.Now()
+	schedule(ctx, jobs, lanes, runJob)
+	for _, j := range jobs {
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) && j.interruptedAfter > time.Since(began)/2 {
+			tooLong = append(tooLong, j.name)
+		}
+	}
+	return tooLong
 }
 
-// commitTimes returns a function that gives a commit's Unix time. A commit that this clone lacks gets 0, and so
-// counts as the oldest.
-func commitTimes() func(commit string) int64 {
-	known := map[string]int64{"": 0}
-	return func(commit string) int64 {
-		if _, ok := known[commit]; !ok {
-			said, _ := git("log", "-1", "--format=%ct", "--end-of-options", commit, "--")
-			known[commit], _ = strconv.ParseInt(said, 10, 64)
-		}
-		return known[commit]
+func (all results) markCutOff(names []string) {
+	for _, name := range names {
+		r := all.suites[name]
+		r.CutOff = time.Now().UTC().Truncate(time.Second)
+		all.suites[name] = r
 	}
 }
+
+// lastTurn returns the time by which -oldest orders a suite. A suite that has failed or never run goes first.
+func (r record) lastTurn() time.Time {
+	switch {
+	case r.CutOff.After(r.Date):
+		return r.CutOff
+	case r.Status == failed:
+		return time.Time{}
+	}
+	return r.Date
+}
+
+// simWorlds returns the environment variable that selects as many simulated clusters as a two-core machine runs in
+// d. It selects at least 20, so that averages over them are meaningful.
+func simWorlds(d time.Duration) string {
+	return fmt.Sprint("HOLDFAST_RIG_ROUNDS=", max(20, int(2*d.Seconds())))
+}
+
+func realWorlds(d time.Duration) string { return fmt.Sprint("HOLDFAST_WORLDS_FOR=", d) }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,14 +19,16 @@ type suite struct {
 	full        time.Duration // full is the timeout of a full run.
 	// ci lists the tests that CI runs, or is everyTest. These tests must not assert timings.
 	ci string
-	// divisor divides a full run's number of rounds in `make prove-core` and in -oldest runs. If it is 0,
-	// prove-core runs all rounds, and -oldest uses turnDivisor.
+	// divisor divides a full run's number of rounds in -oldest runs. Zero means 5.
 	divisor int
 	// long is true if the suite would exceed its time slot in an -oldest run even with fewer rounds. It then runs
 	// with small counts.
 	long bool
-	// first makes `make prove-core` run the suite before all others, while the machine is still quiet.
-	first bool
+	// lasting is set for the randomized cluster simulations ("worlds"), with which every -oldest run begins. It
+	// returns the environment variable that makes the simulations run for about the given duration.
+	lasting func(time.Duration) string
+	// production is true if the tests use the cluster of tests/harness/production.
+	production bool
 	// alone is true if the suite measures time or needs the whole machine. Other suites run concurrently, because
 	// they spend most of their time waiting.
 	alone bool
@@ -41,8 +44,8 @@ type suite struct {
 // everyTest is the value of suite.ci that makes CI run all tests of a suite.
 const everyTest = "."
 
-// smallLimit is the timeout of a suite that runs with small iteration counts.
-const smallLimit = 20 * time.Minute
+// shortLimit is the timeout of a suite with small iteration counts, and of each part of a promise.
+const shortLimit = 20 * time.Minute
 
 // manyMembers matches the timing-sensitive test of package groups.
 const manyMembers = "^TestManyMembersConverge$"
@@ -52,6 +55,9 @@ const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 
 // hourLongTest matches the test of package compact that runs for an hour.
 const hourLongTest = "^TestBytesOnDiskStayBounded$"
+
+// everyPlantedFault matches the test of package world that is too long to be in every -oldest run.
+const everyPlantedFault = "^TestEveryPlantedFaultIsFound$"
 
 // oneBroker matches the tests of package compat that need only one broker.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*|" +
@@ -77,14 +83,13 @@ const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests 
 // overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
-// suites lists all test suites in the order in which they start. For the unit suite, reports give the number of
-// tests instead of listing them.
+// suites lists all test suites in the order in which they start.
 var suites = []suite{
 	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true,
 		env: []string{"HOLDFAST_WORLDS=6"}}, // The suite "worlds" runs the full count.
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", smallTarget: "race", full: time.Hour, alone: true, once: true},
-	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true},
+	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true, lasting: realWorlds},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
@@ -102,7 +107,8 @@ var suites = []suite{
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
 	{name: "tiering", pkg: "./tests/faults/tiering", tags: "rig", full: 30 * time.Minute},
-	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 30 * time.Minute, ci: "TestProductionFeaturesAreOn"},
+	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 2 * time.Hour, long: true, production: true,
+		ci: "TestProductionFeaturesAreOn"},
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},
@@ -116,10 +122,13 @@ var suites = []suite{
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
 	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideShareTests}},
 	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
-	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, args: []string{"-run", clientFailoverTest}},
+	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, production: true,
+		args: []string{"-run", clientFailoverTest}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},
-	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, divisor: 10, ci: everyTest},
+	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, ci: everyTest, lasting: simWorlds,
+		args: []string{"-skip", everyPlantedFault}},
+	{name: "world-planted", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, args: []string{"-run", everyPlantedFault}},
 	{name: "kill9", pkg: "./tests/faults/kill9", tags: "rig", full: 30 * time.Minute, divisor: 5,
 		ci: "TestKillNothingIsLost TestKillCatchesPlantedFaults"},
 	{name: "browser", pkg: "./tests/harness/browser", tags: "rig", full: 20 * time.Minute, parallel: 2, ci: everyTest},
@@ -151,7 +160,7 @@ var suites = []suite{
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,
 		args: []string{"-run", manyMembers}},
-	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, first: true, parallel: 2,
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2,
 		divisor: 1},
 	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
 	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, divisor: 10, alone: true},
@@ -165,7 +174,14 @@ func (s suite) testsOfCI() string {
 	if s.ci == everyTest || s.ci == "" {
 		return ""
 	}
-	return "^(" + strings.Join(strings.Fields(s.ci), "|") + ")$"
+	return pattern(s.ci)
+}
+
+// pattern returns the -run pattern for a list of test names.
+func pattern(tests string) string { return "^(" + strings.Join(strings.Fields(tests), "|") + ")$" }
+
+func suiteCalled(name string) suite {
+	return suites[slices.IndexFunc(suites, func(s suite) bool { return s.name == name })]
 }
 
 // command returns the command line that runs the suite with `go test -json` output. `tests` is a -run pattern, or

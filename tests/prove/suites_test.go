@@ -36,8 +36,8 @@ func TestTargetsExist(t *testing.T) {
 
 func TestCIRunsOnlyItsOwnTests(t *testing.T) {
 	commands := map[string][]string{}
-	for _, r := range (options{ci: true}).plan(promises) {
-		commands[r.suite.name] = r.suite.command(r.tests, smallLimit)
+	for _, j := range (options{ci: true}).plan(results{}, "") {
+		commands[j.name] = j.runs[0].suite.command(j.runs[0].tests, shortLimit)
 	}
 	if got := commands["accident"]; !slices.Contains(got, "^(TestAccident)$") {
 		t.Errorf("the accident is run by %q", got)

@@ -21,24 +21,34 @@ const (
 	figuresEnd   = "\n<!-- end of the figures -->"
 )
 
-// lostWrites matches the rest of a row of the test results, and captures the acknowledged and the lost writes.
-const lostWrites = `[^|]*\| .powercut. \| of ([\d,]+) acknowledged writes, ([\d,]+) were lost`
+// provenFigures defines the README's figures from the test results. Each follows its label in the row of a promise.
+var provenFigures = []struct{ placeholder, promise, label string }{
+	{"OUR_LOSS", "kafka-comparison", "Holdfast"},
+	{"KAFKA_LOSS", "kafka-comparison", "Kafka's defaults"},
+	{"FSYNC_LOSS", "kafka-comparison", "Kafka with fsync"},
+	{"KILLED", "failover-pause", "leader killed"},
+	{"FROZEN", "failover-pause", "leader paused"},
+}
 
-// provenFigures defines the README's figures from the test results. Each pattern's captures are substituted into
-// its text.
-var provenFigures = []struct{ placeholder, pattern, text string }{
-	{"OUR_LOSS", `power cut of one broker or of all brokers` + lostWrites, "$2 of $1"},
-	{"KAFKA_LOSS", `Apache Kafka` + lostWrites, "$2 of $1"},
-	{"FSYNC_LOSS", `Kafka with an fsync` + lostWrites, "$2 of $1"},
-	{"KILLED", `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "$1 $2"},
-	{"FROZEN", `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, "$1 $2"},
+// provenFigure returns a count of lost writes or a duration from the page of test results.
+func provenFigure(proof, promise, label string) (string, error) {
+	_, row, _ := strings.Cut(proof, "\n| `"+promise+"`")
+	row, _, _ = strings.Cut(row, "\n")
+	if strings.Contains(row, "| **") { // The promise has not run, or has not passed.
+		return "(no result)", nil
+	}
+	found := regexp.MustCompile(`(?:\| |<br>)` + label + `: ([\d,]+ of [\d,]+|[\d.]+ m?s)`).FindStringSubmatch(row)
+	if found == nil {
+		return "", fmt.Errorf("the row %s of %s has no figure for %q: adapt provenFigures to the page", promise, proofPath, label)
+	}
+	return found[1], nil
 }
 
 const (
 	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
 		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
 	lossConditions = "\nEach system has three brokers, with replication factor 3, and shares two cores with its client. " +
-		"Power was cut to all brokers at once, and in some of Holdfast's rounds to a single one. " +
+		"Power was cut to all brokers at once, equally often for each system. " +
 		"One of five producers in that test uses `acks=1`, which only Holdfast treats as `acks=all`. " +
 		"Kafka loses its most recent writes, so the share depends on the test."
 	rateConditions = " Rates are medians of rounds of at least 30 s, with `acks=all` and a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
@@ -100,12 +110,11 @@ func readmeFigures(performance, proof string) (string, error) {
 	}
 	text += failover
 	for _, f := range provenFigures {
-		pattern := regexp.MustCompile(f.pattern)
-		found := pattern.FindStringSubmatchIndex(proof)
-		if found == nil {
-			return "", fmt.Errorf("%s has no figure for %q: repeat its run", proofPath, f.pattern)
+		figure, err := provenFigure(proof, f.promise, f.label)
+		if err != nil {
+			return "", err
 		}
-		text = strings.Replace(text, f.placeholder, string(pattern.ExpandString(nil, f.text, proof, found)), 1)
+		text = strings.Replace(text, f.placeholder, figure, 1)
 	}
 	return text, nil
 }

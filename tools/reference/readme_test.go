@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io/fs"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -27,5 +28,19 @@ func TestReadme_TakesKafkasColumn(t *testing.T) {
 	const want = "| MB/s in a to b | 1 | 3 | 4 |\n| MB/s in c | 9 | 7 | - |\n| MB of memory in all brokers, with a | 5 | 7 | 8 |\n"
 	if got := benchmarkRows(page); got != want {
 		t.Error(got)
+	}
+}
+
+// The tests of tests/prove render the sample.
+func TestReadme_ReadsTheRowsOfTheProof(t *testing.T) {
+	sample, err := os.ReadFile("../../tests/prove/testdata/rows.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := readmeFigures("", string(sample))
+	for _, want := range []string{"| 0 of 1,200 | 1 of 1,200 | 2 of 1,200 |", "for 47 ms (median); when it freezes, for 2.158 s."} {
+		if err != nil || !strings.Contains(got, want) {
+			t.Errorf("the figures lack %q (%v):\n%s", want, err, got)
+		}
 	}
 }

@@ -83,7 +83,7 @@ var (
 )
 
 const pageHead = "# Compatibility\n\n" +
-	"These Kafka clients and tools are tested against Holdfast. `make prove` writes this page; never edit it by hand.\n\n" +
+	"These Kafka clients and tools are tested against Holdfast. `make prove-suites` writes this page; never edit it by hand.\n\n" +
 	"A cell shows how many checks passed, out of those that ran. The checks that a client skips, usually because it lacks" +
 	" the feature, are not counted.\n"
 
