@@ -32,6 +32,7 @@
 //	small_linux.go, small_other.go  the same, for each system
 //	case.go        whether names that differ only in case are one
 //	unlinked.go    when a file that is being deleted may be cut in pieces
+//	reserve.go     where Preallocate can be relied on
 //	withheld.go    space that only root may use
 //	meter.go       the bytes that a device moves
 //	meter_linux.go, meter_other.go  where it counts them

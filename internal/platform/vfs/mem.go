@@ -41,6 +41,7 @@ type Mem struct {
 	used     int64 // bytes of allocated pages of all live files
 	capacity int64 // 0 is unlimited
 	noDirect bool
+	prealloc Preallocation
 	syncs    uint64 // counts the beginnings of syncs; orders them against writes
 
 	crashed bool
@@ -76,6 +77,23 @@ func (m *Mem) SetDirect(supported bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.noDirect = !supported
+}
+
+// Preallocation is what Preallocate does in a Mem. CanReserve is true for every kind.
+type Preallocation uint8
+
+// The kinds of Preallocation.
+const (
+	PreallocateReserves    Preallocation = iota // reserves blocks and keeps the size; the default
+	PreallocateUnsupported                      // fails with errors.ErrUnsupported
+	PreallocateLengthens                        // reserves blocks and extends the file with zeroes
+)
+
+// SetPreallocation chooses what Preallocate does, also after a crash.
+func (m *Mem) SetPreallocation(p Preallocation) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.prealloc = p
 }
 
 // memNode is a file or a directory. Mem.mu guards it. It lives as long as a

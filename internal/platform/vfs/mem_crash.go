@@ -83,7 +83,7 @@ func (m *Mem) Kill() *Mem {
 
 func (m *Mem) successor(seed uint64) *Mem {
 	next := NewMem(seed)
-	next.capacity, next.noDirect = m.capacity, m.noDirect
+	next.capacity, next.noDirect, next.prealloc = m.capacity, m.noDirect, m.prealloc
 	next.latency.Store(m.latency.Load())
 	return next
 }

@@ -464,6 +464,9 @@ func (f *memFile) preallocate(off, n int64) error {
 	if off > maxFileSize-n {
 		return syscall.EFBIG
 	}
+	if f.m.prealloc == PreallocateUnsupported {
+		return syscall.EOPNOTSUPP
+	}
 	step := f.m.step(OpPreallocate, f.name, off, n)
 	if step.fails() {
 		return step.err
@@ -478,6 +481,9 @@ func (f *memFile) preallocate(off, n int64) error {
 		f.node.setPage(i, reservedBlock)
 		f.node.allocated++
 		f.m.used += BlockSize
+	}
+	if f.m.prealloc == PreallocateLengthens {
+		f.m.resize(f.node, max(f.node.size, off+n))
 	}
 	return step.end()
 }

@@ -100,6 +100,19 @@ func writeback(fd int, off, n int64) error {
 	return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 }
 
+// checkReserves fails unless the file is on a file system that is known to honour FALLOC_FL_KEEP_SIZE and to allocate blocks.
+func checkReserves(fd int) error {
+	var s unix.Statfs_t
+	if err := unix.Fstatfs(fd, &s); err != nil {
+		return err
+	}
+	switch int64(s.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+		return nil
+	}
+	return errors.ErrUnsupported
+}
+
 func preallocate(fd int, off, n int64) error {
 	return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n)
 }

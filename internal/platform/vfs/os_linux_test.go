@@ -71,3 +71,24 @@ func TestOS_DropsFromThePageCache(t *testing.T) {
 		t.Errorf("the first half is gone: %v, the second one is kept: %v", gone, kept)
 	}
 }
+
+func TestCanReserve_OnlyOnKnownFileSystems(t *testing.T) {
+	proc, err := vfs.OS{}.OpenFile("/proc/self/status", 0)
+	must(t, err)
+	defer proc.Close()
+	if vfs.CanReserve(proc) {
+		t.Error("procfs is said to reserve space")
+	}
+	f, err := vfs.OS{}.OpenFile(filepath.Join(t.TempDir(), "f"), vfs.Write|vfs.Create)
+	must(t, err)
+	defer f.Close()
+	var where unix.Statfs_t
+	if err := unix.Statfs(f.Name(), &where); err != nil || where.Type != unix.EXT4_SUPER_MAGIC && where.Type != unix.XFS_SUPER_MAGIC {
+		t.Skipf("NOT SHOWN: the temporary directory is on neither ext4 nor XFS: %v", err)
+	}
+	var s unix.Stat_t
+	must(t, errors.Join(f.Preallocate(0, 1<<20), unix.Stat(f.Name(), &s)))
+	if can := vfs.CanReserve(f); !can || s.Size != 0 || s.Blocks*512 < 1<<20 {
+		t.Errorf("CanReserve is %t, and reserving 1 MiB gives a size of %d and %d sectors", can, s.Size, s.Blocks)
+	}
+}

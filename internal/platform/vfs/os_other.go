@@ -21,6 +21,8 @@ func syncsWhole(string) bool { return false }
 
 func cacheLife(string) (string, error) { return "", errors.ErrUnsupported }
 
+func checkReserves(int) error { return errors.ErrUnsupported }
+
 func preallocate(int, int64, int64) error { return unix.EOPNOTSUPP }
 
 func writeback(int, int64, int64) error { return unix.EOPNOTSUPP }

@@ -128,6 +128,7 @@ type File interface {
 	// Truncate cuts or extends (with zeroes) the file to size bytes.
 	Truncate(size int64) error
 	// Preallocate reserves blocks for [off, off+n) without changing the size. A file system that cannot says errors.ErrUnsupported.
+	// Some report success and do something else: see CanReserve.
 	Preallocate(off, n int64) error
 	// StartWriteback tells the disk to begin with [off, off+n). It promises nothing and
 	// reports nothing: what goes wrong, the next sync says. It may wait while the disk
