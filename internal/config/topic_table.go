@@ -97,7 +97,7 @@ var topicTable = []Key{
 		Doc: "How many in-sync replicas a write needs. A value set on a topic applies as it is; the broker's default is limited to " +
 			"the topic's number of replicas."},
 	{Name: "preallocate", Type: Bool, Default: "false", Importance: Medium, Broker: one("log.preallocate"),
-		Doc: "Whether to reserve the disk space of a segment when it is created."},
+		Doc: "Has no effect, because a segment reserves disk space as it grows."},
 	fixedKey("remote.copy.lag.bytes", Long, -1, "Kafka's number of newer bytes that an upload waits for.", notTiered),
 	fixedKey("remote.copy.lag.ms", Long, 0, "Kafka's delay before an upload.", notTiered),
 	{Name: "remote.log.copy.disable", Type: Bool, Default: "false",

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
@@ -230,9 +231,11 @@ func readAll(l *log.Log, end kafka.Offset) ([]byte, error) {
 
 // crashEverywhere runs the workload with a crash at every operation, or at every
 // stride-th from the first on, and returns the first broken promise.
-func crashEverywhere(m mutant, together int, seeds uint64, first, stride int) (runs int, err error) {
+func crashEverywhere(m mutant, together int, mode vfs.Preallocation, first, stride int) (runs int, err error) {
+	const seeds = uint64(3)
 	for k := first; ; k += stride {
 		ground := env.NewTest(1)
+		ground.Disk.SetPreallocation(mode)
 		ground.Disk.CrashAfter(k)
 		logs, removed := workload(ground, m, together)
 		crashed := ground.Disk.Crashed()
@@ -260,11 +263,23 @@ func strideOr(full int) int {
 func TestDir_CrashAtEveryWrite(t *testing.T) {
 	stride := strideOr(1)
 	for together := range 2 {
-		runs, err := crashEverywhere(mutantNone, together, 3, 0, stride+2*together)
+		runs, err := crashEverywhere(mutantNone, together, vfs.PreallocateReserves, 0, stride+2*together)
 		if err != nil {
 			t.Fatalf("synced together above %d logs: %v", together, err)
 		}
 		t.Logf("synced together above %d logs: %d crashes, no promise broken", together, runs)
+	}
+}
+
+func TestDir_CrashAtEveryWriteOnOtherFileSystems(t *testing.T) {
+	for name, mode := range map[string]vfs.Preallocation{
+		"no reservations": vfs.PreallocateUnsupported, "reservations lengthen files": vfs.PreallocateLengthens,
+	} {
+		runs, err := crashEverywhere(mutantNone, 0, mode, 0, sizetest.Pick(23, 1))
+		if err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		t.Logf("%s: %d crashes", name, runs)
 	}
 }
 
@@ -281,11 +296,11 @@ func TestDir_MutantsAreCaught(t *testing.T) {
 		"replay without fences":               {mutantIgnoreFence, 0, 240},
 	} {
 		began := time.Now()
-		runs, err := crashEverywhere(m.mutant, m.together, 3, m.caughtAt, 3)
+		runs, err := crashEverywhere(m.mutant, m.together, vfs.PreallocateReserves, m.caughtAt, 3)
 		// The order of goroutines differs from run to run: a mutant has every operation to be caught at.
 		for first := 0; first < 3 && err == nil; first++ {
 			var n int
-			n, err = crashEverywhere(m.mutant, m.together, 3, first, 3)
+			n, err = crashEverywhere(m.mutant, m.together, vfs.PreallocateReserves, first, 3)
 			runs += n
 		}
 		if err == nil {

@@ -188,4 +188,5 @@ func (f *timedFile) SyncData() error {
 
 func (f *timedFile) Sync() error { return f.SyncData() }
 
+// Preallocate succeeds, so that small appends are buffered as on ext4 and XFS.
 func (*timedFile) Preallocate(int64, int64) error { return nil }

@@ -17,13 +17,6 @@ import (
 // producer table. It bounds what TruncateSuffix and recovery must read.
 const windowEveryBytes = 64 << 20
 
-// Blocks are reserved ahead of the end of a segment, as many as it has already,
-// within these bounds: a sync of an append then has no allocation to commit.
-const (
-	reserveBytesMin = 64 << 10
-	reserveBytesMax = 16 << 20
-)
-
 // Span is where an append went: [Position, Position+Length) of Segment. It never
 // crosses a segment. It is durable once Segment.SyncData was called after the
 // append, or once a journal holds a copy.
@@ -195,18 +188,9 @@ func (s *Segment) oldLocked(c *Config, now kafka.Timestamp) bool {
 // is cut back to what it was, or the log goes offline.
 func (l *Log) write(s *Segment, data []byte) error {
 	p, f := &s.position, s.writer()
-	if need := p.size + int64(len(data)); need > p.allocated {
-		step := min(max(p.size, reserveBytesMin, int64(len(data))), reserveBytesMax)
-		if l.mayReserve != nil && !l.mayReserve(step) {
-			step = 0
-		}
-		// Without a reservation appends cost more and mean the same.
-		p.reserved = f.Preallocate(p.allocated, need+step-p.allocated) == nil
-		p.allocated = need + step
-	}
 	var taken bool
 	var err error
-	if p.reserved && l.settings().Journaled {
+	if l.reserve(f.File, p, int64(len(data))) && l.settings().Journaled {
 		taken, err = f.later(data, p.size)
 	} else {
 		err = f.flush() // apart from the write: what fails here has changed nothing

@@ -401,8 +401,9 @@ func crashOptions() log.Options {
 // run plays a world: rounds of steps, each ended by a crash at operation k of the
 // disk (or by the power going at the end of the round), each followed by a
 // recovery that may crash too.
-func runWorld(seed uint64, o log.Options, kind vfs.CrashKind, steps int) error {
+func runWorld(seed uint64, o log.Options, kind vfs.CrashKind, mode vfs.Preallocation, steps int) error {
 	fsys := newMem(seed)
+	fsys.SetPreallocation(mode)
 	w := newWorld(seed, o, fsys)
 	w.o.FS = fsys
 	l, err := log.Create(w.o)
@@ -489,8 +490,17 @@ func TestLog_SurvivesCrashes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			for seed := range seeds {
-				if err := runWorld(seed, crashOptions(), kind, 60); err != nil {
+				if err := runWorld(seed, crashOptions(), kind, vfs.PreallocateReserves, 60); err != nil {
 					t.Fatalf("seed %d: %v", seed, err)
+				}
+			}
+			journaled := crashOptions()
+			journaled.Config.Journaled = true
+			for _, mode := range []vfs.Preallocation{vfs.PreallocateUnsupported, vfs.PreallocateLengthens} {
+				for seed := range seeds / 5 {
+					if err := runWorld(seed, journaled, kind, mode, 60); err != nil {
+						t.Fatalf("preallocation %d, seed %d: %v", mode, seed, err)
+					}
 				}
 			}
 		})

@@ -10,7 +10,7 @@ import (
 // looked at through the journal: where a Data entry names a place in a segment,
 // its payload is what is there.
 type facts struct {
-	// clean: the directory says that it was closed in order.
+	// clean: the directory says that it was closed in order, and the last segment does not end in zeroes.
 	clean bool
 	// journal: there are live journal entries above the recovery point.
 	journal bool

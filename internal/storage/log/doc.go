@@ -84,8 +84,8 @@
 //     it.
 //   - There is no .txnindex, but an index of our own. An aborted transaction that began in an
 //     earlier segment is reported with its first offset in the one that is read.
-//   - preallocate has no effect. Disk space is always reserved, without changing
-//     the size of the file.
+//   - preallocate has no effect. Up to 1 MiB is reserved ahead of the appends where the file
+//     system allows it, without changing the size of the file.
 //
 // # File map
 //
@@ -94,6 +94,7 @@
 //	errors.go      errors that callers tell apart
 //	createall.go   many new logs with two syncs
 //	append.go      Append, rolling
+//	reserve.go     disk space ahead of the appends
 //	sums.go        the checksums of a segment that is being written
 //	parked.go      where they wait for the sidecar
 //	index.go       the indexes of a segment: unwritten entries, and searching

@@ -14,9 +14,9 @@ import (
 )
 
 // live are the journal entries that recovery goes by: in order, without gaps
-// that matter and without overlap.
+// that matter and without overlap. They point into Replay.Entries, which must not be changed.
 type live struct {
-	entries []journal.Entry
+	entries []*journal.Entry
 	end     kafka.Offset // of the last one; NoOffset without one
 	high    kafka.Offset // the largest high watermark; NoOffset without one
 }
@@ -26,20 +26,21 @@ type live struct {
 // them: what the earlier one has from there on is dead. cut is the cut that the
 // log remembers itself, NoOffset for none: an entry across it is from before it.
 func settle(entries []journal.Entry, point, cut kafka.Offset) live {
-	l := live{end: kafka.NoOffset, high: kafka.NoOffset}
-	for _, e := range entries {
+	l := live{entries: make([]*journal.Entry, 0, len(entries)), end: kafka.NoOffset, high: kafka.NoOffset}
+	for i := range entries {
+		e := &entries[i]
 		if e.Kind != journal.Data && e.Kind != journal.Extent {
 			continue
 		}
 		l.high = max(l.high, e.HighWatermark)
 		if cut != kafka.NoOffset && e.Base < cut && e.End > cut {
-			e = shorten(e, cut)
+			e = shorten(*e, cut)
 		}
 		for n := len(l.entries); n > 0 && l.entries[n-1].Base >= e.Base; n-- {
 			l.entries = l.entries[:n-1]
 		}
 		if n := len(l.entries); n > 0 && l.entries[n-1].End > e.Base {
-			l.entries[n-1] = shorten(l.entries[n-1], e.Base)
+			l.entries[n-1] = shorten(*l.entries[n-1], e.Base)
 		}
 		l.entries = append(l.entries, e)
 	}
@@ -57,11 +58,11 @@ func settle(entries []journal.Entry, point, cut kafka.Offset) live {
 // shorten returns e without what is at or above end. The checksum of an extent
 // covers all of it, so that a shortened one has nothing left to check; its bytes
 // were synced by whoever cut.
-func shorten(e journal.Entry, end kafka.Offset) journal.Entry {
+func shorten(e journal.Entry, end kafka.Offset) *journal.Entry {
 	e.End = end
 	if e.Kind == journal.Extent {
 		e.Length = 0
-		return e
+		return &e
 	}
 	at := 0
 	for at < len(e.Payload) {
@@ -72,18 +73,18 @@ func shorten(e journal.Entry, end kafka.Offset) journal.Entry {
 		at += h.Size()
 	}
 	e.Payload, e.Length = e.Payload[:min(at, len(e.Payload))], int64(min(at, len(e.Payload)))
-	return e
+	return &e
 }
 
 // overlay is a segment file as the journal says it must be.
 type overlay struct {
 	file    io.ReaderAt // nil: there is none
 	size    int64       // of the file
-	patches []journal.Entry
+	patches []*journal.Entry
 }
 
 // newOverlay lays the Data entries for the segment at base over the file.
-func newOverlay(file io.ReaderAt, size int64, base kafka.Offset, entries []journal.Entry) *overlay {
+func newOverlay(file io.ReaderAt, size int64, base kafka.Offset, entries []*journal.Entry) *overlay {
 	o := &overlay{file: file, size: size}
 	for _, e := range entries {
 		if e.Kind != journal.Data || e.SegmentBase != base || len(e.Payload) == 0 {
@@ -93,9 +94,11 @@ func newOverlay(file io.ReaderAt, size int64, base kafka.Offset, entries []journ
 			o.patches = o.patches[:n-1]
 		}
 		if n := len(o.patches); n > 0 {
-			last := &o.patches[n-1]
+			last := o.patches[n-1]
 			if over := last.Position + last.Length - e.Position; over > 0 {
-				last.Payload, last.Length = last.Payload[:last.Length-over], last.Length-over
+				short := *last
+				short.Payload, short.Length = last.Payload[:last.Length-over], last.Length-over
+				o.patches[n-1] = &short
 			}
 		}
 		o.patches = append(o.patches, e)

@@ -61,6 +61,8 @@ type writePosition struct {
 	allocated int64 // blocks are reserved up to here
 	reserved  bool  // they are for certain
 	sums      blockSums
+	// canReserve is the result of vfs.CanReserve, once the first append has set checked.
+	checked, canReserve bool
 }
 
 // segmentState is what a Log knows of a segment. Its mutex guards it.

@@ -223,7 +223,7 @@ func (v *survey) checkExtents() error {
 		if i < 0 || v.pieces[i].side != nil {
 			continue // deleted below the log start, or covered by a sidecar
 		}
-		err := checkExtent(v.pieces[i].over, v.pieces[i].seg.name, e)
+		err := checkExtent(v.pieces[i].over, v.pieces[i].seg.name, *e)
 		if c, ok := errors.AsType[*CorruptionError](err); ok {
 			v.facts.intact, v.cause = false, c
 			return nil
@@ -259,16 +259,25 @@ func (v *survey) walkPieces() error {
 			p.side = nil
 			v.cover(p)
 		}
+		cause := v.cause
 		ended, err := v.scanPiece(p)
 		if err != nil {
 			return err
 		}
 		v.used++
-		if ended {
-			v.facts.torn = true
-			v.facts.later = i+1 < len(v.pieces)
-			break
+		if !ended {
+			continue
 		}
+		later := i+1 < len(v.pieces)
+		if later && v.pieces[i+1].Base == v.end && p.endsInZeroes() {
+			v.cause = cause // No offset is missing, so the log goes on. rewritePiece cuts the zeroes.
+			continue
+		}
+		v.facts.torn, v.facts.later = true, later
+		if v.facts.clean && !later && p.endsInZeroes() {
+			v.facts.clean = false // As after a crash, the tail is cut only if it lies beyond the durable end.
+		}
+		break
 	}
 	return nil
 }

@@ -1,0 +1,53 @@
+package log
+
+import (
+	"bytes"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/logfile"
+)
+
+// A segment reserves as much space ahead of its end as it holds already, within these bounds.
+const (
+	reserveBytesMin = 64 << 10
+	reserveBytesMax = 1 << 20
+)
+
+// reserve reports whether disk space is reserved for the next n bytes of a segment, and reserves more when needed.
+// Only such bytes may be buffered: otherwise a full disk would be noticed after the append has succeeded.
+func (l *Log) reserve(f vfs.File, p *writePosition, n int64) bool {
+	if !p.checked {
+		p.checked, p.canReserve = true, vfs.CanReserve(f)
+	}
+	if !p.canReserve {
+		return false
+	}
+	if p.size+n > p.allocated {
+		ahead := min(max(p.size, reserveBytesMin, n), reserveBytesMax)
+		if l.mayReserve != nil && !l.mayReserve(ahead) {
+			ahead = 0
+		}
+		// The range begins at the segment's end, because the previous reservation may have failed.
+		p.reserved = f.Preallocate(p.size, n+ahead) == nil
+		p.allocated = p.size + n + ahead
+	}
+	return p.reserved
+}
+
+// endsInZeroes reports whether a scanned segment has only zeroes behind its last valid batch, as a reservation leaves
+// them where it lengthens the file. Older versions reserved space on such file systems. Corruption can look the same,
+// so the caller must also know that no acknowledged offset is missing.
+func (p *piece) endsInZeroes() bool {
+	if p.ID != 0 { // a replacement is never appended to, and has reserved nothing
+		return false
+	}
+	end := p.over.end()
+	buffer := make([]byte, min(end-p.valid, logfile.ScanChunk))
+	for at := p.valid; at < end; at += int64(len(buffer)) {
+		buffer = buffer[:min(int64(len(buffer)), end-at)]
+		if vfs.ReadFull(p.over, buffer, at) != nil || bytes.Count(buffer, []byte{0}) < len(buffer) {
+			return false
+		}
+	}
+	return true
+}
