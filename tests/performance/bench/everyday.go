@@ -26,6 +26,7 @@ func everydayRows() []row {
 			rereads: true,
 			args:    strings.Fields("cons -total " + rereadRecords),
 			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"first consumer, MB/s", "first", "", nil}}},
+		historyRow(),
 		{name: "latafter", title: "latency of writing 10,000 records of 1 KiB a second, right after a burst of writes at full " +
 			"speed", figures: latency,
 			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"),

@@ -39,6 +39,7 @@ type row struct {
 	idle       bool // compares brokers that have idle partitions with some that have none
 	cold       bool // compares its load beside a reader of history with the load alone
 	rereads    bool // measures the second reader of a history
+	history    bool // measures a reader of old records directly after a write load
 	compacts   bool // has a log compacted, alone and beside its load
 	rests      bool // measures a broker with compacted partitions that nobody uses
 	moves      bool // compares its load during a drain with the load alone
@@ -332,7 +333,7 @@ func (r row) alone() bool {
 func (r row) timed(o options) []string {
 	dur := []string{"-dur", o.dur.String()}
 	switch {
-	case r.fill != nil || r.rereads: // until it has read everything, or as its arguments say
+	case r.fill != nil || r.rereads || r.history: // until it has read everything, or as its arguments say
 		dur = nil
 	case r.lasts:
 		dur[1] = o.sustain.String()
@@ -420,6 +421,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.rereads {
 		return r.secondReader(ctx, f, s, topic)
+	}
+	if r.history {
+		return r.readHistory(ctx, f, s, topic)
 	}
 	if r.coordinated != nil {
 		return r.coordinated(ctx, s, topic, f.o.dur)
