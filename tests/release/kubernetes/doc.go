@@ -11,7 +11,7 @@
 // Do not run a rig of power cuts at the same time, because the mount namespace would keep that rig's file systems busy.
 //
 // HOLDFAST_RIG_DIST names the directory of an existing release. HOLDFAST_RIG_BINARY replaces the program in that
-// release's image. The image of version 0.3.0 is the current image with the program of that version.
+// release's image. The image of the previous release is the current image with the older program.
 //
 // These parts of the guides are not run, because they need more than one machine or other people's operators:
 //
@@ -30,5 +30,5 @@
 //	operate_test.go    installing, changing settings, disruptions, volumes and DNS
 //	scale_test.go      adding and removing brokers, and their placement on nodes
 //	secure_test.go     TLS, authentication, and access from outside
-//	upgrade_test.go    the upgrade from version 0.3.0, the migration from another cluster, and backups
+//	upgrade_test.go    the upgrade from the previous release, the migration from another cluster, and backups
 package kubernetes

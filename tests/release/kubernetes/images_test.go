@@ -23,12 +23,17 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
+// The upgrade starts from this release.
+const (
+	oldVersion = "0.4.0"
+	oldCommit  = rig.TieringRelease
+)
+
 // The node has no registry, and imports these images from files.
 const (
 	releasedImage = "docker.io/library/holdfast:" + cli.Version // the name in the archive of `make dist`
 	registry      = "registry.example"
 	oldRegistry   = "old.example" // Its image has the program of oldVersion.
-	oldVersion    = "0.3.0"
 	pauseImage    = registry + "/pause:1"
 )
 
@@ -61,7 +66,7 @@ func writeImages(t *testing.T, dir string) {
 	if binary := os.Getenv("HOLDFAST_RIG_BINARY"); binary != "" {
 		archive = released.with(t, "usr/bin/holdfast", binary).archive(t, releasedImage)
 	}
-	old := released.with(t, "usr/bin/holdfast", rig.BinaryOf(t, rig.SchemasRelease))
+	old := released.with(t, "usr/bin/holdfast", rig.BinaryOf(t, oldCommit))
 
 	pause := image{config: imageConfig{Architecture: runtime.GOARCH, OS: "linux", Config: []byte(`{"Entrypoint": ["/sleep", "1000d"]}`)}}
 	pause.config.RootFS.Type = "layers"

@@ -19,10 +19,10 @@ import (
 	"holdfast/tests/manual/pages"
 )
 
-// upgrade installs the chart and the image of version 0.3.0, upgrades both, goes back, and upgrades again.
+// upgrade installs the chart and the image of oldVersion, upgrades both, goes back, and upgrades again.
 func upgrade(t *testing.T, r *release) {
 	must(t, os.RemoveAll(filepath.Join(r.workDir, chartPath)))
-	r.sh(t, fmt.Sprintf("git -c safe.directory='*' -C %q archive %s %s | tar -x", rig.Root(), rig.SchemasRelease, chartPath))
+	r.sh(t, fmt.Sprintf("git -c safe.directory='*' -C %q archive %s %s | tar -x", rig.Root(), oldCommit, chartPath))
 	r.install(t, "--set image.repository="+oldRegistry+"/holdfast")
 	r.useCurrentChart(t)
 	commands := replace(t, recipe(t, "upgrade-or-change-a-setting"), helmUpgrade, helmUpgrade+"--set image.repository=REGISTRY/holdfast ")
