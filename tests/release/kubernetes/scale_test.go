@@ -23,7 +23,7 @@ func scale(t *testing.T, r *release) {
 
 func addAndRemoveBrokers(t *testing.T, r *release) {
 	r.sh(t, recipe(t, "add-brokers"))
-	r.sh(t, quoted(t, guide, "kubectl -n logs logs job/logs-holdfast-balance"), "begun")
+	r.sh(t, quoted(t, guide, "kubectl -n logs logs job/logs-holdfast-balance"), "begun on")
 	r.sh(t, "hf cluster balance --yes --wait 4m")
 	r.awaitHealth(t, 5)
 	// The brokers that leave have most of the controller quorum's votes.
