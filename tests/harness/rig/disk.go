@@ -32,6 +32,11 @@ const (
 // by the id of the process that owns it.
 const diskPrefix = "holdfast-disk-"
 
+// IsDiskMount reports whether a mount point belongs to a Disk, Volume or FileSystem of any test process.
+func IsDiskMount(dir string) bool {
+	return strings.HasPrefix(filepath.Base(filepath.Dir(dir)), diskPrefix)
+}
+
 // NewDisk makes an image of mib MiB and mounts it. Without root or loop devices
 // the test is Missing "powercut".
 func NewDisk(tb testing.TB, mib int64) *Disk {

@@ -8,7 +8,6 @@
 // The rig needs root, Debian 12 with cgroups of version 1, micromamba, iproute2 and nftables. It downloads Kubernetes,
 // etcd, CoreDNS and Helm from conda-forge, and containerd, runc and the CNI plugins from Debian, into the user's cache
 // directory. Kubernetes then runs in its own network, mount, pid and cgroup namespaces, without a route to the outside.
-// Do not run a rig of power cuts at the same time, because the mount namespace would keep that rig's file systems busy.
 //
 // HOLDFAST_RIG_DIST names the directory of an existing release. HOLDFAST_RIG_BINARY replaces the program in that
 // release's image. The image of the previous release is the current image with the older program.

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"holdfast/tests/harness/rig"
 )
 
 const (
@@ -118,6 +120,7 @@ func isolate(t *testing.T, s setup) {
 	}
 	mount(t, "", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, "") // From here on, no mount reaches the machine.
 	mount(t, "proc", "/proc", "proc", 0, "")
+	detachDisks(t)
 	must(t, syscall.Unmount(cgroupRoot, syscall.MNT_DETACH))
 	mount(t, "tmpfs", cgroupRoot, "tmpfs", 0, "")
 	for _, c := range s.Cgroups {
@@ -151,6 +154,20 @@ func isolate(t *testing.T, s setup) {
 	mount(t, "", "/", "", syscall.MS_REC|syscall.MS_SHARED, "") // The kubelet's mounts must reach the containers.
 	must(t, syscall.Sethostname([]byte(nodeName)))
 	createNetwork(t)
+}
+
+// detachDisks unmounts this namespace's copies of the disks of other rigs. A copy would keep such a rig from mounting
+// its disk again after a power cut. The mounts must already be private, or the other rig would lose its disk too.
+func detachDisks(t *testing.T) {
+	mounts, err := os.ReadFile("/proc/self/mounts")
+	must(t, err)
+	for line := range strings.Lines(string(mounts)) {
+		if dir := strings.Fields(line)[1]; rig.IsDiskMount(dir) {
+			if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
+				t.Logf("unmount %s, which its rig may have just removed: %v", dir, err)
+			}
+		}
+	}
 }
 
 // hosts returns the node's /etc/hosts, which has the DNS names that the guide tells the reader to create.
