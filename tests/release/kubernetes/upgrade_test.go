@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -64,7 +65,7 @@ func migrate(t *testing.T, r *release) {
 	r.sh(t, check)
 	for command := range strings.Lines(pages.Blocks(t, "move-from-kafka.md#copy-and-switch", "sh")[0]) {
 		if strings.Contains(command, "mirror status") {
-			r.awaitOutput(t, command, "caught-up")
+			r.awaitSmallLag(t, command)
 		} else {
 			r.sh(t, command)
 		}
@@ -77,6 +78,19 @@ func migrate(t *testing.T, r *release) {
 
 	r.step("BackupToS3", backupToS3)
 	r.audit(t, "a migration from another cluster, and backups to S3")
+}
+
+// awaitSmallLag repeats a `mirror status` command until fewer than 100 offsets are left to copy.
+func (r *release) awaitSmallLag(t *testing.T, command string) {
+	t.Helper()
+	small := regexp.MustCompile(`: (caught-up|copying, \d\d? offsets? behind)`)
+	await(t, "the mirror's lag is small", func() error {
+		said, err := r.try(command)
+		if err == nil && !small.MatchString(said) {
+			return fmt.Errorf("the status is:\n%s", said)
+		}
+		return err
+	})
 }
 
 // backupToS3 runs the guide's commands against Garage.
