@@ -1,0 +1,77 @@
+package brokers_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/fixture"
+	"holdfast/tests/harness/polling"
+)
+
+// The data directory and the store of each release must open with all that testdata/releases/make.sh put into them.
+func TestRelease_Opens(t *testing.T) {
+	for _, release := range []struct {
+		version string
+		level   int
+	}{
+		{"0.4.0", 28},
+		{"0.5.0", 28},
+	} {
+		t.Run(release.version, func(t *testing.T) {
+			brokertest.Bubble(t, func(t *testing.T) {
+				c := startSample(t, release.version)
+				if got := int(c.Metadata().FeatureLevel()); got != release.level {
+					t.Errorf("the feature level is %d, want %d", got, release.level)
+				}
+				checkSample(t, c)
+				continueSample(t, c)
+			})
+		})
+	}
+}
+
+// startSample starts a broker on the sample of a release, which must need its segments, its journal and its store.
+func startSample(t *testing.T, version string) fixture.ArchiveCluster {
+	c := fixture.NewOnStore(t, fixture.SavedStore(t, "releases/"+version), 1, "archive.settle.ms", "1000")
+	fixture.WithRegistry(c.Cluster)
+	broker := c.Brokers[0]
+	brokertest.Unpack(t, broker.Env.Disk, "testdata/releases/"+version+"/data.tar.gz")
+	for dir, want := range map[string]int{"events-0": 3, "orders-0": 10} {
+		if got := len(broker.Pairs(dir)); got != want {
+			t.Fatalf("the segments of %s have %d records, want %d and the others only in the store or the journal", dir, got, want)
+		}
+	}
+	c.Start()
+	return c
+}
+
+func checkSample(t *testing.T, c fixture.ArchiveCluster) {
+	brokertest.WantValues(t, c.ReadAll("orders", 0, 20), brokertest.Numbers(0, 20))
+	brokertest.WantValues(t, c.ReadAll("events", 0, 9), brokertest.Numbers(0, 9))
+	brokertest.WantValues(t, c.ReadAll("jobs", 0, 10), brokertest.Numbers(0, 10))
+	brokertest.WantValues(t, c.ReadAll("payments", 0, 3), []string{"aborted", "committed", "open"})
+	polling.Within(time.Minute).Until(t, "the open transaction holds readers back", func() bool {
+		stable, high := c.Ends("payments")
+		return stable == 4 && high == 5
+	})
+	if got := c.Committed("billing", "orders"); got != 4 {
+		t.Errorf("the consumer group is at offset %d, want 4", got)
+	}
+	fixture.ShareClusterOf(c.TxnCluster).WantFigures("start 3, waiting 7, accepted 3")
+	fixture.Registry(c.Brokers[0]).Want("GET /subjects/amounts-value/versions/1/schema", "", `"long"`)
+}
+
+// continueSample checks that transactions, writes and backups continue, and that the broker reports no damage.
+func continueSample(t *testing.T, c fixture.ArchiveCluster) {
+	c.Producer("payer").Commit("new", "payments") // This aborts the open transaction.
+	c.WantCommitted([]string{"committed", "new"}, "payments")
+	c.Produce(c.Admin, "events", 0, 9, 12)
+	c.MakeEvictable("events", 0, 12)
+	brokertest.WantValues(t, c.ReadAll("events", 0, 12), brokertest.Numbers(0, 12))
+	for _, check := range brokertest.StatusOf(t, c.Admin, 1).Checks {
+		if !check.OK || check.Damage {
+			t.Errorf("check %s: %s", check.Name, check.Reason)
+		}
+	}
+}
