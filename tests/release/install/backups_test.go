@@ -32,9 +32,6 @@ func (b backup) deletedSubject() string { return b.topic + "-deleted" }
 // the other version has written. It returns all backups.
 func (s *system) checkBackups(t *testing.T, earlier []backup) []backup {
 	stage := len(earlier)
-	if stage == 0 {
-		s.run(t, "holdfast archive init")
-	}
 	all := append(earlier, s.makeBackup(t, fmt.Sprint("events", stage)))
 	for _, b := range all {
 		s.checkBackup(t, b, fmt.Sprint(b.topic, "-restored", stage))

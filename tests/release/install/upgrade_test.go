@@ -20,14 +20,20 @@ import (
 // olderRelease is a release from which a cluster is upgraded.
 type olderRelease struct {
 	version, commit string
+	level           int  // the newest feature level that the release knows
 	hasBackups      bool // the release has backups and a schema registry
+	hasTiering      bool
 }
 
 // The test follows docs/guide/upgrade.md with the .deb on three Debian systems, while clients write and read. The
-// cluster is upgraded, rolled back, upgraded again and finalised. After each step, all earlier schemas and backups
-// must be readable.
+// cluster is upgraded, rolled back, upgraded again and finalised. After each step, all earlier records, schemas and
+// backups must be readable, including the records that the other version has evicted.
 func TestPackageUpgradesCluster(t *testing.T) {
-	for _, old := range []olderRelease{{"0.2.0", rig.BeforeDemotion, false}, {"0.3.0", rig.SchemasRelease, true}} {
+	for _, old := range []olderRelease{
+		{version: "0.2.0", commit: rig.BeforeDemotion, level: 12},
+		{version: "0.3.0", commit: rig.SchemasRelease, level: 24, hasBackups: true},
+		{version: "0.4.0", commit: rig.TieringRelease, level: 28, hasBackups: true, hasTiering: true},
+	} {
 		t.Run(old.commit[:8], func(t *testing.T) { upgradeCluster(t, old) })
 	}
 }
@@ -36,6 +42,9 @@ func upgradeCluster(t *testing.T, old olderRelease) {
 	began, seed := time.Now(), rig.Seed(t)
 	c := installCluster(t, old)
 	topics := []rig.Topic{{Name: "orders", Partitions: 6, Replicas: 3}}
+	if old.hasTiering {
+		topics = append(topics, tieredTopic)
+	}
 	rig.CreateTopics(t, rig.NewClient(t, c.brokers), topics...)
 	ledger := rig.NewLedger()
 	load := rig.StartLoad(t, c.brokers, ledger, seed,
@@ -44,22 +53,27 @@ func upgradeCluster(t *testing.T, old olderRelease) {
 	load.StopAskingForEnds()
 
 	var backups []backup
+	var evicted int64
 	for _, step := range []func(){
 		func() { c.machines[0].wantVersions(t, old.version, 3) },
 		func() { c.replace(t, load, old.version, cli.Version, "--refuse-downgrade -i /new.deb") },
 		func() { c.replace(t, load, cli.Version, old.version, "-i /old.deb") },
 		func() { c.replace(t, load, old.version, cli.Version, "--refuse-downgrade -i /new.deb") },
-		func() { c.finalise(t) },
+		func() { c.finalise(t, old.level) },
 	} {
+		load.Resume()
 		step()
 		must(t, load.WaitAcks(500, time.Minute))
 		if old.hasBackups {
 			backups = c.machines[0].checkBackups(t, backups)
 		}
+		if old.hasTiering {
+			evicted = c.awaitEviction(t)
+		}
+		must(t, load.Pause(time.Minute))
+		must(t, rig.Audit(c.brokers, ledger, topics, time.Minute))
 	}
 	c.machines[0].wantVersions(t, cli.Version, 3)
-	must(t, load.Pause(time.Minute))
-	must(t, rig.Audit(c.brokers, ledger, topics, time.Minute))
 	report := ledger.Report()
 	if !report.OK() || len(load.Complaints()) > 0 {
 		t.Errorf("%s\nrefused: %q", report, load.Complaints())
@@ -68,6 +82,9 @@ func upgradeCluster(t *testing.T, old olderRelease) {
 		Result("the .deb on a running cluster of three, one broker at a time: upgraded, rolled back, upgraded and finalised", seed)
 	result.Figures = fmt.Sprintf("the cluster went from version %s to %s, back, and forward again, with %d acknowledged writes",
 		old.version, cli.Version, ledger.Acks())
+	if old.hasTiering {
+		result.Figures += fmt.Sprintf(", of which %d were read after their eviction from all disks", evicted)
+	}
 	if old.hasBackups {
 		result.Figures += fmt.Sprintf("; %d backups with schemas were each verified and restored after every later step", len(backups))
 	}
@@ -87,6 +104,9 @@ func installCluster(t *testing.T, old olderRelease) *debianCluster {
 	var store, addresses []string
 	if old.hasBackups {
 		store = stores.StartGarage(t).Settings()
+	}
+	if old.hasTiering {
+		store = append(store, tieringSettings...)
 	}
 	c := &debianCluster{}
 	for range 3 {
@@ -109,6 +129,10 @@ func installCluster(t *testing.T, old olderRelease) *debianCluster {
 	for i, s := range c.machines {
 		s.awaitReady(t, c.units[i])
 	}
+	if old.hasBackups {
+		c.machines[0].wantVersions(t, old.version, 3)
+		c.machines[0].run(t, "holdfast archive init")
+	}
 	return c
 }
 
@@ -126,8 +150,11 @@ func (c *debianCluster) replace(t *testing.T, load *rig.Load, from, to, argument
 	}
 }
 
-func (c *debianCluster) finalise(t *testing.T) {
+func (c *debianCluster) finalise(t *testing.T, oldLevel int) {
 	want := fmt.Sprintf("finalised: the cluster uses feature level %d", meta.FeatureLevelMax)
+	if oldLevel == int(meta.FeatureLevelMax) {
+		want = fmt.Sprintf("nothing to finalise: the cluster uses feature level %d", oldLevel)
+	}
 	if got := c.machines[0].run(t, "holdfast cluster upgrade --yes 2>&1"); !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
