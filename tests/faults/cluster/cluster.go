@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,6 +37,8 @@ type Options struct {
 	Binary string
 	// Login has the TLS and SASL options for the requests of Cluster's own methods. The default is rig.Login.
 	Login []kgo.Opt
+	// PollInterval is the pause between the attempts of Await and of the Wait methods, by default 10 ms.
+	PollInterval time.Duration
 }
 
 // Cluster is several brokers of one binary.
@@ -190,7 +193,7 @@ func (c *Cluster) Await(limit time.Duration, question func(context.Context) erro
 		if ctx.Err() == nil || !errors.Is(err, context.DeadlineExceeded) {
 			last = err
 		}
-		pause(ctx, 10*time.Millisecond)
+		pause(ctx, cmp.Or(c.o.PollInterval, 10*time.Millisecond))
 	}
 	return fmt.Errorf("after %v: %w\n%s", limit, last, c.Tails(1500))
 }

@@ -21,14 +21,15 @@ type Link struct {
 
 	mu      sync.Mutex
 	observe func(packet []byte)
+	isCut   map[Namespace]bool // The key is the sender.
 }
 
 // Connect creates a link without delay, whose device has the given name in both namespaces. The caller adds routes.
 func Connect(tb testing.TB, device string, a, b Namespace) *Link {
 	tb.Helper()
-	l, endA, endB := &Link{}, openTun(tb, device, a), openTun(tb, device, b)
-	go l.relay(endA, endB)
-	go l.relay(endB, endA)
+	l, endA, endB := &Link{isCut: map[Namespace]bool{}}, openTun(tb, device, a), openTun(tb, device, b)
+	go l.relay(a, endA, endB)
+	go l.relay(b, endB, endA)
 	return l
 }
 
@@ -40,6 +41,20 @@ func (l *Link) Observe(f func(packet []byte)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.observe = f
+}
+
+// Cut silently drops the packets that one end sends, until Repair is called.
+func (l *Link) Cut(sender Namespace) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isCut[sender] = true
+}
+
+// Repair lets packets pass in both directions.
+func (l *Link) Repair() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.isCut)
 }
 
 // openTun creates a tun device with segmentation offload. The relay then handles up to 64 KiB with one system call,
@@ -67,7 +82,7 @@ type buffer [65 << 10]byte
 var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
 // relay forwards each packet after the delay, until the device `from` is closed.
-func (l *Link) relay(from, to *os.File) {
+func (l *Link) relay(sender Namespace, from, to *os.File) {
 	type packet struct {
 		bytes *buffer
 		size  int
@@ -92,7 +107,12 @@ func (l *Link) relay(from, to *os.File) {
 		if l.observe != nil {
 			l.observe(bytes[:size])
 		}
+		isCut := l.isCut[sender]
 		l.mu.Unlock()
+		if isCut {
+			buffers.Put(bytes)
+			continue
+		}
 		underWay <- packet{bytes, size, time.Now().Add(time.Duration(l.roundTrip.Load() / 2))}
 	}
 }

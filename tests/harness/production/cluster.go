@@ -19,6 +19,9 @@ import (
 // waitTimeout limits each step of the setup, and each command.
 const waitTimeout = 2 * time.Minute
 
+// pollInterval is long, because each poll costs a TLS handshake and a SCRAM login.
+const pollInterval = 200 * time.Millisecond
+
 // Options describe a cluster. The zero value is valid.
 type Options struct {
 	Brokers     int           // Brokers is at least 3, which is the default.
@@ -38,9 +41,13 @@ type Cluster struct {
 	*Network
 	Admin, App User
 
-	t   *testing.T
-	dir string
+	t     *testing.T
+	dir   string
+	disks []*rig.FileSystem
 }
+
+// Disk returns the file system that holds a broker's data directory.
+func (c *Cluster) Disk(id kafka.BrokerID) *rig.FileSystem { return c.disks[id-1] }
 
 // Run starts a cluster and calls `test` with it. Everything is removed when the test ends.
 //
@@ -86,11 +93,12 @@ func start(t *testing.T, o Options) *Cluster {
 		fs, err := rig.MountFileSystem(o.FileSystems[i%len(o.FileSystems)], o.DiskMiB)
 		must(t, err)
 		t.Cleanup(func() { must(t, fs.Remove()) })
+		c.disks = append(c.disks, fs)
 		hosts, roots = append(hosts, netns.Address(kafka.BrokerID(i+1))), append(roots, fs.Path())
 	}
 	common := slices.Concat(c.createCredentials(hosts), stores.StartDirectory(t, c.dir).Settings(), evictSoon)
 	c.Cluster = cluster.New(t, cluster.Options{Target: target{network: c.Network}, Brokers: o.Brokers, Dir: c.dir, Hosts: hosts,
-		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz()})
+		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz(), PollInterval: pollInterval})
 	for _, n := range c.Nodes {
 		for name, value := range o.Sysctls {
 			c.Host(n.ID).Sysctl(t, name, value)

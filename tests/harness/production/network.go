@@ -37,6 +37,16 @@ func (n *Network) Link(a, b kafka.BrokerID) *netns.Link {
 	return n.links[[2]kafka.BrokerID{min(a, b), max(a, b)}]
 }
 
+// CutLink drops all packets from one broker to another. Clients still reach both.
+func (n *Network) CutLink(from, to kafka.BrokerID) { n.Link(from, to).Cut(n.Host(from)) }
+
+// RepairLinks ends all cuts.
+func (n *Network) RepairLinks() {
+	for _, l := range n.links {
+		l.Repair()
+	}
+}
+
 // SetRoundTrip sets the round trip of every link.
 func (n *Network) SetRoundTrip(d time.Duration) {
 	for _, l := range n.links {

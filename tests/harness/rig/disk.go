@@ -90,8 +90,11 @@ func (d *Disk) attach() error { return run("mount", "-o", "loop", "-t", "ext4", 
 
 // Cut takes the power away: what was not synced is gone, and every later write
 // and sync fails. The process that writes there notices by its errors only.
-func (d *Disk) Cut() error {
-	fd, err := unix.Open(d.mount, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0) // a broker that starts beside must not keep the disk busy
+func (d *Disk) Cut() error { return shutDown(d.mount) }
+
+// shutDown stops an ext4 or XFS file system without a flush. Both use the same ioctl.
+func shutDown(mount string) error {
+	fd, err := unix.Open(mount, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0) // a broker that starts beside must not keep the disk busy
 	if err != nil {
 		return fmt.Errorf("cut the power: %w", err)
 	}

@@ -55,6 +55,6 @@
 //	campaign.go  rounds of load, accident, restart and audit
 //	disk.go      an ext4 image on a loop device whose power can be cut
 //	volume.go    an ext4 whose disk is slow, or hangs
-//	filesystem.go  ext4 or XFS on a loop device with direct I/O, for benchmarks
+//	filesystem.go  ext4 or XFS on a loop device with direct I/O, which can lose power, be erased or fill up
 //	cgroup.go    limits on the memory and processor time of processes
 package rig

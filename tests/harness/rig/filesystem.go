@@ -15,12 +15,12 @@ import (
 // mkfsArgs holds the arguments of mkfs for each supported file system. They leave no initialization to the
 // background, where it would disturb a measurement, and discard no blocks of the image.
 var mkfsArgs = map[string][]string{
-	"ext4": {"-q", "-m", "0", "-O", "has_journal", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"},
-	"xfs":  {"-q", "-K"},
+	"ext4": {"-q", "-F", "-m", "0", "-O", "has_journal", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0"},
+	"xfs":  {"-q", "-f", "-K"},
 }
 
 // FileSystem is a newly formatted file system on a loop device, whose image is a file on the machine's own disk.
-type FileSystem struct{ dir string }
+type FileSystem struct{ dir, kind, device string }
 
 // MountFileSystem creates and mounts a file system of `mib` MiB. `kind` is "ext4", which has a journal, or "xfs".
 func MountFileSystem(kind string, mib int) (*FileSystem, error) {
@@ -31,8 +31,8 @@ func MountFileSystem(kind string, mib int) (*FileSystem, error) {
 	if err != nil {
 		return nil, err
 	}
-	fs := &FileSystem{dir: dir}
-	if err := fs.format(kind, mib); err != nil {
+	fs := &FileSystem{dir: dir, kind: kind}
+	if err := fs.create(mib); err != nil {
 		return nil, errors.Join(err, fs.Remove())
 	}
 	return fs, nil
@@ -66,7 +66,7 @@ func checkFileSystem(kind string, mib int) error {
 	return nil
 }
 
-func (fs *FileSystem) format(kind string, mib int) error {
+func (fs *FileSystem) create(mib int) error {
 	image := filepath.Join(fs.dir, "image")
 	if err := errors.Join(os.Mkdir(fs.Path(), 0o755), os.WriteFile(image, nil, 0o600)); err != nil {
 		return err
@@ -85,11 +85,71 @@ func (fs *FileSystem) format(kind string, mib int) error {
 	if direct, _ := os.ReadFile(filepath.Join("/sys/block", filepath.Base(device), "loop/dio")); string(direct) != "1\n" {
 		return fmt.Errorf("%s does not use direct I/O on %s: set TMPDIR to a disk that supports direct I/O", device, image)
 	}
-	if err := run("mkfs."+kind, slices.Concat(mkfsArgs[kind], []string{device})...); err != nil {
+	fs.device = device
+	return fs.formatAndMount()
+}
+
+func (fs *FileSystem) formatAndMount() error {
+	if err := run("mkfs."+fs.kind, slices.Concat(mkfsArgs[fs.kind], []string{fs.device})...); err != nil {
 		return err
 	}
-	return run("mount", "-t", kind, device, fs.Path())
+	return fs.mount()
 }
+
+func (fs *FileSystem) mount() error { return run("mount", "-t", fs.kind, fs.device, fs.Path()) }
+
+// unmount also recreates the mount point. That releases the copies of the mount in mount namespaces that were created
+// meanwhile, which would keep the file system in use.
+func (fs *FileSystem) unmount() error {
+	if err := unmount(fs.Path()); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(fs.Path()), os.Mkdir(fs.Path(), 0o755))
+}
+
+// CutPower drops the data that has not reached the device. Every write and sync then fails, until Remount or Erase.
+func (fs *FileSystem) CutPower() error { return shutDown(fs.Path()) }
+
+// Remount mounts the file system again, which replays its journal. No process may have a file open on it.
+func (fs *FileSystem) Remount() error {
+	if err := fs.unmount(); err != nil {
+		return err
+	}
+	return fs.mount()
+}
+
+// Erase replaces the file system with an empty one. No process may have a file open on it.
+func (fs *FileSystem) Erase() error {
+	if err := fs.unmount(); err != nil {
+		return err
+	}
+	return fs.formatAndMount()
+}
+
+// Fill allocates all free space to one file, which Free deletes.
+func (fs *FileSystem) Fill() error {
+	f, err := os.Create(fs.fillerPath())
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	for size, step := int64(0), int64(64<<20); step >= 4096; {
+		switch err := unix.Fallocate(int(f.Fd()), 0, size, step); {
+		case err == nil:
+			size += step
+		case errors.Is(err, unix.ENOSPC):
+			step /= 2
+		case !errors.Is(err, unix.EINTR):
+			return fmt.Errorf("fill %s: %w", fs.Path(), err)
+		}
+	}
+	return nil
+}
+
+// Free releases the space that Fill has taken.
+func (fs *FileSystem) Free() error { return os.Remove(fs.fillerPath()) }
+
+func (fs *FileSystem) fillerPath() string { return filepath.Join(fs.Path(), "filler") }
 
 // Path returns the mount point.
 func (fs *FileSystem) Path() string { return filepath.Join(fs.dir, "mnt") }
