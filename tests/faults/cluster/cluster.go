@@ -39,6 +39,9 @@ type Options struct {
 	Login []kgo.Opt
 	// PollInterval is the pause between the attempts of Await and of the Wait methods, by default 10 ms.
 	PollInterval time.Duration
+	// RequestTimeout, if set, replaces the short timeouts of Cluster's own Kafka requests, and makes them reuse their
+	// connections. On a busy machine, a login with TLS and SCRAM can take seconds.
+	RequestTimeout time.Duration
 }
 
 // Cluster is several brokers of one binary.
@@ -52,10 +55,11 @@ type Cluster struct {
 
 // Node is one broker over all its restarts.
 type Node struct {
-	ID    kafka.BrokerID
-	Place rig.Place
-	c     *Cluster
-	proc  *rig.Process
+	ID     kafka.BrokerID
+	Place  rig.Place
+	c      *Cluster
+	proc   *rig.Process
+	client *kgo.Client // It is nil without Options.RequestTimeout.
 }
 
 // startLimit is how long a cluster may take until every broker knows every other.
@@ -97,6 +101,12 @@ func New(tb testing.TB, o Options) *Cluster {
 	if rig.Secured() { // a client comes before the first broker here
 		for _, n := range c.Nodes {
 			rig.Secure(tb, n.Place.Addr)
+		}
+	}
+	if o.RequestTimeout > 0 {
+		o.Login = append(slices.Clone(o.Login), kgo.DialTimeout(o.RequestTimeout), kgo.RequestTimeoutOverhead(o.RequestTimeout))
+		for _, n := range c.Nodes {
+			n.client = rig.NewClient(tb, n.Place.Addr, append(slices.Clone(o.Login), kgo.RequestRetries(2))...)
 		}
 	}
 	c.ask = rig.NewClient(tb, c.Addr(), append(slices.Clone(o.Login), kgo.RequestRetries(3), kgo.RetryTimeout(2*time.Second))...)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -124,8 +125,13 @@ func requestMetadata(ctx context.Context, n *Node, r *kmsg.MetadataRequest) (*km
 // requestTimeout limits one request, including its connection and login. A paused broker never responds.
 const requestTimeout = 3 * time.Second
 
-// request asks exactly one broker over a connection of its own.
+// request asks exactly one broker, by default over a connection of its own.
 func request(ctx context.Context, n *Node, r kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(n.c.o.RequestTimeout, requestTimeout))
+	defer cancel()
+	if n.client != nil {
+		return n.client.SeedBrokers()[0].RetriableRequest(ctx, r) // A restart may have closed the connection.
+	}
 	login := slices.Clone(n.c.o.Login)
 	if login == nil {
 		login = rig.Login(n.Place.Addr)
@@ -136,8 +142,6 @@ func request(ctx context.Context, n *Node, r kmsg.Request) (kmsg.Response, error
 		return nil, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
 	return cl.SeedBrokers()[0].Request(ctx, r)
 }
 
@@ -169,7 +173,7 @@ func (c *Cluster) Partitions(ctx context.Context, topic string, witnesses ...*No
 		if !n.Alive() {
 			continue
 		}
-		one, cancel := context.WithTimeout(ctx, time.Second)
+		one, cancel := context.WithTimeout(ctx, cmp.Or(n.c.o.RequestTimeout, time.Second))
 		list, err := partitionsSeenBy(one, n, topic)
 		cancel()
 		if err != nil {

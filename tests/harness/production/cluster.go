@@ -19,8 +19,8 @@ import (
 // waitTimeout limits each step of the setup, and each command.
 const waitTimeout = 2 * time.Minute
 
-// pollInterval is long, because each poll costs a TLS handshake and a SCRAM login.
-const pollInterval = 200 * time.Millisecond
+// These suit a machine that runs several clusters at once.
+const pollInterval, requestTimeout = 200 * time.Millisecond, 10 * time.Second
 
 // Options describe a cluster. The zero value is valid.
 type Options struct {
@@ -98,7 +98,8 @@ func start(t *testing.T, o Options) *Cluster {
 	}
 	common := slices.Concat(c.createCredentials(hosts), stores.StartDirectory(t, c.dir).Settings(), evictSoon)
 	c.Cluster = cluster.New(t, cluster.Options{Target: target{network: c.Network}, Brokers: o.Brokers, Dir: c.dir, Hosts: hosts,
-		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz(), PollInterval: pollInterval})
+		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz(),
+		PollInterval: pollInterval, RequestTimeout: requestTimeout})
 	for _, n := range c.Nodes {
 		for name, value := range o.Sysctls {
 			c.Host(n.ID).Sysctl(t, name, value)
