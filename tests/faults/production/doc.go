@@ -2,6 +2,9 @@
 // each feature of that cluster is in effect, and that no acknowledged write is lost or stored twice when leaders are
 // killed or brokers change their version. It also reports how fast a distant follower catches up.
 //
+// The tests in faults_test.go inject kills, power cuts, lost and full disks, and network faults. They share the load
+// and the checks of runFaults, and need mkfs.xfs.
+//
 // The test of killed leaders needs Java, Maven, Python and mkfs.xfs. In addition to the environment variables of
 // package rig, TestProductionFeaturesAreOn reads:
 //

@@ -8,13 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/errgroup"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/compact"
@@ -79,37 +80,79 @@ func checkTable(t *testing.T, updates *compact.Load) {
 // startCommits commits rising offsets for several groups in turn. The function that it returns stops the commits,
 // and returns their number.
 func startCommits(t *testing.T, c *production.Cluster) func() int64 {
-	admin := kadm.NewClient(rig.NewClient(t, c.Addr(), kgo.RequestTimeoutOverhead(30*time.Second)))
-	must(t, commit(t.Context(), admin, 0)) // The first commit creates the offsets topic.
-	running, stop := context.WithCancel(t.Context())
-	var group errgroup.Group
-	count := int64(1)
-	group.Go(func() error {
-		for ; running.Err() == nil; count++ {
-			if err := commit(t.Context(), admin, count); err != nil {
-				return fmt.Errorf("commit %d: %w", count, err)
+	return startCommitter(t, c, 30*time.Second).stop
+}
+
+// commitGroups is the number of groups for which a committer commits.
+const commitGroups = 6
+
+// committer calls commit in a loop, and fails the test at the first error.
+type committer struct {
+	options []kgo.Opt
+	admin   *kadm.Client // It is nil until the next request.
+	count   atomic.Int64
+	cancel  context.CancelFunc
+	loop    sync.WaitGroup
+}
+
+func startCommitter(t *testing.T, c *production.Cluster, requestTimeout time.Duration) *committer {
+	running, cancel := context.WithCancel(t.Context())
+	m := &committer{cancel: cancel,
+		options: rig.Options(c.Addr(), kgo.RequestTimeoutOverhead(requestTimeout), kgo.DialTimeout(requestTimeout), kgo.RequestRetries(1))}
+	t.Cleanup(func() { m.stop() })
+	must(t, m.commit(t.Context(), 0)) // The first commit creates the offsets topic.
+	m.loop.Go(func() {
+		for n := m.count.Add(1); running.Err() == nil; n = m.count.Add(1) {
+			if err := m.commit(t.Context(), n); err != nil && t.Context().Err() == nil {
+				t.Errorf("commit %d: %v", n, err)
+				return
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
-		return nil
 	})
-	return func() int64 {
-		stop()
-		must(t, group.Wait())
-		return count
+	return m
+}
+
+func (m *committer) stop() int64 {
+	m.cancel()
+	m.loop.Wait()
+	m.disconnect()
+	return m.count.Load()
+}
+
+func (m *committer) disconnect() {
+	if m.admin != nil {
+		m.admin.Close()
+		m.admin = nil
 	}
 }
 
+// send retries a request, with a new client after each network error. franz-go would keep sending OffsetFetch to a
+// coordinator that is down.
+func (m *committer) send(ctx context.Context, request func() error) error {
+	return retry(ctx, func() (err error) {
+		if m.admin == nil {
+			if m.admin, err = kadm.NewOptClient(m.options...); err != nil {
+				return err
+			}
+		}
+		err = request()
+		if _, isCode := errors.AsType[*kerr.Error](err); err != nil && !isCode {
+			m.disconnect()
+		}
+		return err
+	})
+}
+
 // commit commits the offset n for the group whose turn it is, after checking that the group's last commit is still there.
-func commit(ctx context.Context, admin *kadm.Client, n int64) error {
-	const groups = 6
+func (m *committer) commit(ctx context.Context, n int64) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	group := fmt.Sprint("app-", n%groups)
-	if last := n - groups; last >= 0 {
+	group := fmt.Sprint("app-", n%commitGroups)
+	if last := n - commitGroups; last >= 0 {
 		var fetched kadm.OffsetResponses
-		err := retry(ctx, func() (err error) {
-			fetched, err = admin.FetchOffsets(ctx, group)
+		err := m.send(ctx, func() (err error) {
+			fetched, err = m.admin.FetchOffsets(ctx, group)
 			return cmp.Or(err, fetched.Error())
 		})
 		if err != nil {
@@ -121,7 +164,7 @@ func commit(ctx context.Context, admin *kadm.Client, n int64) error {
 	}
 	var offsets kadm.Offsets
 	offsets.AddOffset(events.Name, 0, n, -1)
-	return retry(ctx, func() error { return admin.CommitAllOffsets(ctx, group, offsets) })
+	return m.send(ctx, func() error { return m.admin.CommitAllOffsets(ctx, group, offsets) })
 }
 
 // retry repeats a request after network errors and retriable error codes. franz-go gives up when a coordinator
