@@ -10,4 +10,13 @@
 //
 //	HOLDFAST_RIG_KEEP        how long the cluster stays up for manual use after the checks, such as 30m
 //	HOLDFAST_RIG_ROUND_TRIP  the round trip between its brokers during that time, by default 4ms
+//
+// The tests of features under faults, and what they share:
+//
+//	transactions_test.go  exactly-once copying
+//	restore_test.go       a restore of the whole cluster
+//	tiering_test.go       eviction, and a store that is unavailable
+//	migration_test.go     a migration from Apache Kafka, which needs Java and Maven
+//	application_test.go   a load with transactions and offset commits
+//	consumer_test.go      a background consumer, and comparisons of records
 package production

@@ -62,25 +62,29 @@ func (c *Cluster) createUsers() {
 		must(c.t, rig.WaitReady(rig.Holdfast{}, n.Place, n.Process(), waitTimeout))
 	}
 	for _, u := range []User{c.Admin, c.App} {
-		c.doWithSecret("user", "create", u.Name, "--password-file", c.writeFile(u.Name+".password", u.Password))
+		c.DoWithSecret("user", "create", u.Name, "--password-file", c.writeFile(u.Name+".password", u.Password))
 		u.writeProperties()
 	}
-	c.doWithSecret("acl", "grant", "admin", c.Admin.Name, "--yes")
-	c.doWithSecret("acl", "grant", "producer", c.App.Name, "--topic", "app-*", "--yes")
-	c.doWithSecret("acl", "grant", "consumer", c.App.Name, "--topic", "app-*", "--group", "app-*", "--yes")
-	c.doWithSecret("cluster", "config", "set", "security.mode=enforce")
+	c.DoWithSecret("acl", "grant", "admin", c.Admin.Name, "--yes")
+	c.DoWithSecret("acl", "grant", "producer", c.App.Name, "--topic", "app-*", "--yes")
+	c.DoWithSecret("acl", "grant", "consumer", c.App.Name, "--topic", "app-*", "--group", "app-*", "--yes")
+	c.DoWithSecret("cluster", "config", "set", "security.mode=enforce")
 }
 
-// doWithSecret runs a holdfast command on the host of broker 1, with the broker secret instead of a login.
-func (c *Cluster) doWithSecret(args ...string) {
+// DoWithSecret runs a holdfast command on the host of broker 1, with the broker secret instead of a login, and returns
+// all that it prints. It fails the test if the command fails.
+func (c *Cluster) DoWithSecret(args ...string) string {
+	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
 	command := c.Host(1).Wrap(rig.Command{Path: rig.Binary(c.t), Args: append(args, "-b", c.Node(1).Place.Addr)})
 	cmd := exec.CommandContext(ctx, command.Path, command.Args...)
 	cmd.Env = []string{"HOME=" + c.dir, "HOLDFAST_BROKER_SECRET_FILE=" + c.path(secretFile)}
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		c.t.Fatalf("holdfast %s: %v\n%s\n%s", strings.Join(args, " "), err, out, c.Tails(1500))
 	}
+	return string(out)
 }
 
 func (c *Cluster) path(name string) string { return filepath.Join(c.dir, name) }
