@@ -94,3 +94,19 @@ func (f *fetching) redirectToLeader(part *partition.Partition, w session.Want, o
 		out.preferred, out.Code, out.Diverging = leader, kafka.ErrNone, nil
 	}
 }
+
+// redirectFromNonReplica names the leader as the preferred read replica if a consumer fetches from a broker without a
+// replica although it knows the current leader epoch. NOT_LEADER_OR_FOLLOWER would only make it refresh metadata that
+// is already current. librdkafka then sees no change of leader, and fetches from this broker forever.
+func (f *fetching) redirectFromNonReplica(w session.Want, out *answered) {
+	if out.Code != kafka.ErrNotLeaderOrFollower || !f.fromFollower() || isBroker(f.request.Conn) {
+		return
+	}
+	leaders := f.a.newHints(f.request.Conn)
+	current := leaders.byKey(w.Key)
+	if current == noHint || current.leader == f.a.o.Self || current.epoch != w.CurrentEpoch {
+		return
+	}
+	out.preferred, out.Code = current.leader, kafka.ErrNone
+	out.Offsets = partition.Offsets{HighWatermark: kafka.NoOffset, LastStable: kafka.NoOffset, LogStart: kafka.NoOffset}
+}

@@ -148,16 +148,14 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		if out.Downloading != nil {
 			f.downloads = append(f.downloads, out.Downloading)
 		}
+	} else {
+		f.redirectFromNonReplica(w, &out)
 	}
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
 		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
 	}
 	if f.takesHints() && explains(out.Code) {
-		if w.Key.Name == "" {
-			out.hint = b.hints.byID(w.Key.ID.TopicID, w.Key.ID.Partition)
-		} else {
-			out.hint = b.hints.byName(w.Key.Name, w.Key.ID.Partition)
-		}
+		out.hint = b.hints.byKey(w.Key)
 	}
 	return out
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/session"
 )
 
 // leaderHint is who leads a partition by the metadata here; zero values are none.
@@ -39,6 +40,14 @@ func explains(code kafka.ErrorCode) bool {
 // instead: if a hint reaches librdkafka while it reads from a follower, it can stop fetching the partition for good.
 func (f *fetching) takesHints() bool {
 	return f.request.Header.Version >= 16 && (f.q.Rack == "" || f.reader.isReplica())
+}
+
+// byKey says who leads a partition of a fetch, which names its topic by id or by name.
+func (h *hints) byKey(key session.Key) leaderHint {
+	if key.Name == "" {
+		return h.byID(key.ID.TopicID, key.ID.Partition)
+	}
+	return h.byName(key.Name, key.ID.Partition)
 }
 
 // byID says who leads a partition.

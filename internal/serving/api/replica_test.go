@@ -315,6 +315,35 @@ func TestHints_AreNotForConsumersWithARack(t *testing.T) {
 	})
 }
 
+func TestFetch_ANonReplicaRedirectsAConsumerWhoseMetadataIsCurrent(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := threeBrokers(t)
+		id := c.topic("t", 3, 2)
+		c.decide(controller.FenceBroker{Broker: 3, Epoch: c.epochs[3], Reason: "test"}) // Broker 2 leads in epoch 1.
+		for _, tc := range []struct {
+			rack             string
+			epoch, preferred int32
+			code             kafka.ErrorCode
+		}{
+			{"a", 1, 2, kafka.ErrNone},
+			{"a", 0, -1, kafka.ErrNotLeaderOrFollower},
+			{"a", 2, -1, kafka.ErrNotLeaderOrFollower},
+			{"a", -1, -1, kafka.ErrNotLeaderOrFollower},
+			{"", 1, -1, kafka.ErrNotLeaderOrFollower},
+		} {
+			for _, version := range []int16{11, 16} {
+				q := fetchFrom(0, nil)
+				q.Version, q.Rack, q.Topics[0].TopicID = version, tc.rack, id
+				q.Topics[0].Partitions[0].CurrentLeaderEpoch = tc.epoch
+				x := ask[*kmsg.FetchResponse](c.client(), q).Topics[0].Partitions[0]
+				if kafka.ErrorCode(x.ErrorCode) != tc.code || x.PreferredReadReplica != tc.preferred || x.HighWatermark != -1 {
+					t.Errorf("version %d, %+v: got %+v", version, tc, x)
+				}
+			}
+		}
+	})
+}
+
 // TestFetch_NearestFollower: a consumer in the rack of an in-sync follower that has
 // what it wants is sent there (KIP-392).
 func TestFetch_NearestFollower(t *testing.T) {
