@@ -45,31 +45,48 @@ func (c CheckStatus) Finding() finding.Finding {
 	return f
 }
 
-// kind returns the row of the table that the check belongs to. If there is none, because the broker is newer or an
-// older broker's check fits several rows, it returns a kind with the broker's own name and code.
+// kind looks the check up in finding.Kinds. A check that is not found there, such as one of a newer broker, keeps the
+// name and code that the broker sent.
 func (c CheckStatus) kind(s finding.Severity) *finding.Kind {
+	var kind *finding.Kind
+	switch {
+	case c.Code != "":
+		kind = onlyKind(func(k *finding.Kind) bool { return k.Code == c.Code })
+	case s != finding.Safe:
+		kind = c.kindWithoutCode(s)
+	}
+	if kind == nil && c.Cause != "" {
+		kind = onlyKind(func(k *finding.Kind) bool { return k.Cause == c.Cause })
+	}
+	if kind == nil {
+		kind = &finding.Kind{Code: cmp.Or(c.Code, finding.Unclassified.Code), Check: c.Name, Remedy: finding.Unclassified.Remedy}
+	}
+	return kind
+}
+
+// kindWithoutCode looks up a check of a broker up to version 0.4. It returns nil if the check is ambiguous.
+func (c CheckStatus) kindWithoutCode(s finding.Severity) *finding.Kind {
 	if c.Name == finding.TemporaryDirectory.Check && strings.Contains(c.Reason, "is a temporary directory") {
 		return finding.TemporaryDirectory // Version 0.3 tells it from other unsafe settings only by the text.
 	}
-	for _, fits := range []func(*finding.Kind) bool{
-		func(k *finding.Kind) bool { return k.Code == c.Code },
-		func(k *finding.Kind) bool {
-			return c.Code == "" && k.Check == c.Name && k.Cause == c.Cause && k.Allows(s)
-		},
-		func(k *finding.Kind) bool { return c.Cause != "" && k.Cause == c.Cause },
-		func(k *finding.Kind) bool {
-			return c.Code == "" && c.Cause == "" && k.Check == c.Name && s.IsUnhealthy()
-		},
-	} {
-		var found []*finding.Kind
-		for k := range finding.Kinds {
-			if k.Check != "" && fits(k) {
-				found = append(found, k)
-			}
-		}
-		if len(found) == 1 {
-			return found[0]
-		}
+	kind := onlyKind(func(k *finding.Kind) bool { return k.Check == c.Name && k.Cause == c.Cause && k.Allows(s) })
+	if kind == nil && c.Cause == "" && s.IsUnhealthy() {
+		return onlyKind(func(k *finding.Kind) bool { return k.Check == c.Name })
 	}
-	return &finding.Kind{Code: cmp.Or(c.Code, finding.Unclassified.Code), Check: c.Name, Remedy: finding.Unclassified.Remedy}
+	return kind
+}
+
+// onlyKind returns the kind of broker check that matches, or nil if none or several do.
+func onlyKind(matches func(*finding.Kind) bool) *finding.Kind {
+	var found *finding.Kind
+	for k := range finding.Kinds {
+		if k.Check == "" || !matches(k) {
+			continue
+		}
+		if found != nil {
+			return nil
+		}
+		found = k
+	}
+	return found
 }
