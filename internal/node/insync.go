@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -117,12 +118,12 @@ func (u unsynced) check(wait, left time.Duration) *finding.Finding {
 		text += "; " + u.progress
 	}
 	if left > 0 {
-		return new(finding.CatchingUp.Newf("%s; in %v this broker is ready without them (ready.in.sync.wait.ms)", text,
-			left.Round(time.Second)))
+		return new(finding.CatchingUp.Newf("%s; in %s this broker is ready without them (ready.in.sync.wait.ms)", text,
+			units.DurationRoundedUp(left)))
 	}
 	if wait == 0 {
 		return nil
 	}
-	text = fmt.Sprintf("%s; this broker is ready anyway, %v after its start (ready.in.sync.wait.ms)", text, wait)
+	text = fmt.Sprintf("%s; this broker is ready anyway, %s after its start (ready.in.sync.wait.ms)", text, units.Duration(wait))
 	return new(finding.CatchingUp.New(text).As(finding.Warning))
 }

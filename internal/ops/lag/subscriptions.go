@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// subscriptionsShown limits the different subscriptions that a Group keeps as evidence.
+// subscriptionsShown is the most subscriptions that are listed for a group whose members subscribe to different topics.
 const subscriptionsShown = 4
 
 // compareSubscriptions marks the partitions that nobody reads because the members of a classic group subscribe to

@@ -12,7 +12,8 @@ import (
 )
 
 // clusterPermissions holds the operations that the user may perform on the cluster. A plan leaves out the lookups that
-// the brokers would deny, because each denial would appear in the audit log.
+// the brokers would deny, because each denial would appear in the audit log. Unlike ops.Permissions, which only the
+// console can predict, these come from the brokers, so a plan can also tell whether it has seen every group.
 type clusterPermissions struct {
 	allowed []kadm.ACLOperation
 	isKnown bool
