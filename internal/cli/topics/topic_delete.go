@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -161,15 +160,7 @@ func timeText(at kafka.Timestamp) string {
 	return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339)
 }
 
-// commandHere builds a suggested command line that addresses the same cluster. Authentication flags are left out,
-// because they may contain a password.
+// commandHere builds a suggested command line that addresses the same cluster.
 func commandHere(a *App, words string, names ...string) shell.Command {
-	line := shell.Program(a.Called(), words, names...)
-	if a.Profile != "" {
-		line = line.With("--profile", a.Profile)
-	}
-	if len(a.Brokers) > 0 {
-		line = line.With("-b", strings.Join(a.Brokers, ","))
-	}
-	return line
+	return shell.Program(a.Called(), words, names...).With(a.ClusterFlags()...)
 }
