@@ -58,12 +58,22 @@ func (p part) gaps(r *run) (list []string) {
 // promises lists the rows in the order of the page.
 var promises = []promise{
 	{
-		name: "kills", minutes: 3,
-		claim: "While each broker in turn gets `kill -9`, no write of the Java client or librdkafka fails, is lost or is stored twice.",
+		name: "kills", minutes: 5,
+		claim: "When any broker, or all at once, gets `kill -9`, every acknowledged write is stored once and in order, and no offset " +
+			"commit is lost. No write of the Java client or librdkafka fails while each broker is killed in turn.",
 		parts: []part{
+			{suite: "production-faults", tests: "TestProductionKills", rounds: 12,
+				show: sums(lostWrites + " in {rounds} kills")},
 			{suite: "production", tests: "TestProducersOutliveLeaders", rounds: 6,
-				show: sums("with Java and librdkafka, " + lostWrites + " in {rounds} kills")},
+				show: sums("with Java and librdkafka: {lost} of {acknowledged} in {rounds}")},
 		},
+	},
+	{
+		name: "power-cuts", minutes: 3,
+		claim: "No acknowledged write or offset commit is lost when any broker, or all at once, loses power and with it all unsynced " +
+			"data. The brokers use ext4 and XFS.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionPowerCuts", rounds: 12,
+			show: sums(lostWrites + " in {rounds} power cuts")}},
 	},
 	{
 		name: "kafka-comparison", minutes: 8,
@@ -79,6 +89,20 @@ var promises = []promise{
 		},
 	},
 	{
+		name: "lost-disk", minutes: 2,
+		claim: "When any one broker loses its disk, writes continue, and no acknowledged write or offset commit is lost. The broker " +
+			"starts with an empty disk and gets in sync by itself.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionLostDisk", rounds: 6,
+			show: sums(lostWrites + " in {rounds} disk losses")}},
+	},
+	{
+		name: "full-disk", minutes: 3,
+		claim: "Writes continue while one disk is full. While all are full, writes get a retriable error, and they resume without a " +
+			"restart when space is free. No acknowledged write or offset commit is lost.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionFullDisk", rounds: 6,
+			show: sums(lostWrites + " in {rounds} rounds")}},
+	},
+	{
 		name: "hanging-disk", minutes: 2, alone: true,
 		claim: "When the disk of a leader or of the controller hangs, new clients can write within 10 s. If the disks of most " +
 			"controller voters hang, they can write within 10 s of the disks' recovery. `cluster health` names the brokers.",
@@ -87,10 +111,17 @@ var promises = []promise{
 	},
 	{
 		name: "slow-disk", minutes: 5, alone: true,
-		claim: "A broker whose disk takes 200 ms, or whose network adds 100 ms, is demoted within 15 s. The median write then takes " +
-			"at most 1.5 times as long as before. The broker is in sync again within 90 s of its disk's recovery.",
+		claim: "A broker whose disk takes 200 ms, or whose network adds 100 ms, is demoted within 15 s. The median latency then returns " +
+			"to at most 1.5 times its usual value. The broker is in sync again within 90 s of its disk's recovery.",
 		parts: []part{{suite: "disks", tests: "TestSlowBrokerIsDemoted TestDemotedBrokerRecovers", rounds: 1, cases: 7,
 			show: slowest(lostWrites+" in {rounds} slowdowns", "demoted after")}},
+	},
+	{
+		name: "network-faults", minutes: 5,
+		claim: "Writes resume on every partition while any broker is isolated or frozen, or a link between two brokers is cut in one " +
+			"or both directions. No acknowledged write or offset commit is lost.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionNetworkFaults", rounds: 12,
+			show: sums(lostWrites + " in {rounds} faults")}},
 	},
 	{
 		name: "failover-pause", minutes: 4, alone: true,
@@ -109,6 +140,13 @@ var promises = []promise{
 			show: sums(lostWrites + " in {rounds} round of the four events")}},
 	},
 	{
+		name: "transactions", minutes: 3,
+		claim: "Transactional applications copy each record exactly once, although they crash and one or all brokers are killed. " +
+			"`read_committed` consumers see no aborted or partial transaction.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionTransactions", rounds: 8,
+			show: sums(lostWrites + " in {rounds} rounds; {figures}")}},
+	},
+	{
 		name: "upgrade", minutes: 3,
 		claim: "During a rolling upgrade from 0.4.0 and its rollback, no write to a plain or tiered topic fails or is lost. " +
 			"Committed offsets and a compacted topic stay correct.",
@@ -120,6 +158,28 @@ var promises = []promise{
 		claim: "No write fails or is lost while three brokers grow to six and shrink to three, although the controller and the " +
 			"source and target of a reassignment are killed. Each broker ends within 10 % of the mean size.",
 		parts: []part{{suite: "cluster", tests: "TestGrowAndShrink", rounds: 2, show: sums(lostWrites + " in {rounds} rounds")}},
+	},
+	{
+		name: "restore", minutes: 3,
+		claim: "After all brokers lose their data under load, a new cluster restores every record that was committed before the last " +
+			"complete restore point began, with group offsets, users and ACLs. The store is a directory.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionRestore", rounds: 3,
+			show: sums("{lost} of {acknowledged} such records lost in {rounds} restores")}},
+	},
+	{
+		name: "tiered-storage", minutes: 4,
+		claim: "Every acknowledged record of a tiered topic is read once and in order after its eviction, although one or all brokers " +
+			"are killed and the store, a directory, is unavailable for a while. " +
+			"A retry that arrives after the eviction [can be stored twice](tiering.md).",
+		parts: []part{{suite: "production-faults", tests: "TestProductionTiering", rounds: 3,
+			show: sums(lostWrites + " in {rounds} rounds; {figures}")}},
+	},
+	{
+		name: "migration", minutes: 3,
+		claim: "Topics and consumer groups migrate from Apache Kafka 4.4 under load, while Holdfast's brokers are killed in turn. " +
+			"Every committed record keeps its offset and content, and consumers continue where they stopped.",
+		parts: []part{{suite: "production-faults", tests: "TestProductionMigration", rounds: 6,
+			show: sums(lostWrites + " in {rounds} kills")}},
 	},
 	{
 		name: "planted-bugs", minutes: 1,

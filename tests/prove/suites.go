@@ -59,6 +59,9 @@ const hourLongTest = "^TestBytesOnDiskStayBounded$"
 // everyPlantedFault matches the test of package world that is too long to be in every -oldest run.
 const everyPlantedFault = "^TestEveryPlantedFaultIsFound$"
 
+// productionFaults matches the tests that are a suite of their own, because all of package production is too long for -oldest.
+const productionFaults = "^TestProduction(Kills|PowerCuts|LostDisk|NetworkFaults|FullDisk|Transactions|Restore|Tiering|Migration)$"
+
 // oneBroker matches the tests of package compat that need only one broker.
 const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*|" +
 	"TestGuideClientsAreSafe)$"
@@ -107,8 +110,10 @@ var suites = []suite{
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
 	{name: "tiering", pkg: "./tests/faults/tiering", tags: "rig", full: 30 * time.Minute},
-	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 2 * time.Hour, long: true, production: true,
-		ci: "TestProductionFeaturesAreOn"},
+	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 40 * time.Minute, production: true,
+		args: []string{"-skip", productionFaults}, ci: "TestProductionFeaturesAreOn"},
+	{name: "production-faults", pkg: "./tests/faults/production", tags: "rig", full: 90 * time.Minute, long: true, production: true,
+		args: []string{"-run", productionFaults}},
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},

@@ -1,5 +1,5 @@
 // Package sizetest selects how much work a test does. By default, a test that iterates over seeds, crash points or
-// depths is small and deterministic. With HOLDFAST_RIG_FULL=1, which `make prove` sets, such a test runs at full
+// depths is small and deterministic. With HOLDFAST_RIG_FULL=1, which `make prove-suites` sets, such a test runs at full
 // size, and its random choices differ from run to run.
 package sizetest
 
