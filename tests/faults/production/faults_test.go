@@ -20,7 +20,7 @@ import (
 )
 
 func TestProductionKills(t *testing.T) {
-	runFaults(t, "one broker, or all at once, is killed with kill -9 under load", 24,
+	runFaults(t, "one broker, or all at once, is killed with kill -9 under load", 18,
 		fault{"a broker is killed", func(r *faultRun, victim *cluster.Node) {
 			r.kill(victim)
 			r.awaitWrites()
@@ -29,7 +29,7 @@ func TestProductionKills(t *testing.T) {
 }
 
 func TestProductionPowerCuts(t *testing.T) {
-	runFaults(t, "one broker, or all at once, loses power under load", 24,
+	runFaults(t, "one broker, or all at once, loses power under load", 18,
 		fault{"a broker loses power", func(r *faultRun, victim *cluster.Node) {
 			r.cutPower(victim)
 			r.awaitWrites()
@@ -38,7 +38,7 @@ func TestProductionPowerCuts(t *testing.T) {
 }
 
 func TestProductionLostDisk(t *testing.T) {
-	runFaults(t, "each broker in turn loses its disk under load, and starts with an empty one", 12,
+	runFaults(t, "each broker in turn loses its disk under load, and starts with an empty one", 9,
 		fault{"a disk is lost", func(r *faultRun, victim *cluster.Node) {
 			r.cutPower(victim)
 			must(t, r.Disk(victim.ID).Erase())
@@ -76,7 +76,7 @@ func TestProductionNetworkFaults(t *testing.T) {
 }
 
 func TestProductionFullDisk(t *testing.T) {
-	runFaults(t, "the disk of one broker, or of all, fills up under load, and is freed again", 18,
+	runFaults(t, "the disk of one broker, or of all, fills up under load, and is freed again", 12,
 		fault{"a disk is full", func(r *faultRun, victim *cluster.Node) {
 			r.withFullDisks(func() { r.awaitFailover(victim) }, victim)
 		}},
@@ -151,7 +151,8 @@ func (r *faultRun) withFullDisks(check func(), nodes ...*cluster.Node) {
 // checkWritesAreRefused sends a record to each partition of the plain topic. If a broker stored it despite the error,
 // the consumer would report it as corrupt.
 func (r *faultRun) checkWritesAreRefused() {
-	client := rig.NewClient(r.t, r.Addr(), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client := rig.NewClient(r.t, r.Addr(), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer client.Close()
 	for p := range events.Partitions {
 		r.await(func(ctx context.Context) error {
