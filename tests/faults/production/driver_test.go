@@ -51,9 +51,7 @@ func runFaults(t *testing.T, what string, rounds int, faults ...fault) {
 		r.startLoad(seed)
 		defer r.load.Stop()
 		r.awaitRecovery()
-		awaitEviction(t, c)
-		// A batch must stay on disk for as long as its producer retries it: see docs/reference/tiering.md.
-		c.Admin.Do("topic", "alter", production.Tiered.Name, "--set", "local.retention.ms=60000")
+		raiseLocalRetention(t, c)
 		for injected < rig.Rounds(t, 1, rounds) {
 			for _, f := range faults {
 				for _, victim := range r.victims() {

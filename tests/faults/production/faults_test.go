@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
@@ -35,6 +37,26 @@ func TestProductionPowerCuts(t *testing.T) {
 			r.awaitWrites()
 		}},
 		fault{"all brokers lose power", func(r *faultRun, _ *cluster.Node) { r.cutPower(r.Nodes...) }})
+}
+
+// TestProductionPowerCuts would prove nothing if a power cut kept unsynced data.
+func TestCutPowerDropsUnsyncedData(t *testing.T) {
+	for _, kind := range []string{"ext4", "xfs"} {
+		disk, err := rig.MountFileSystem(kind, 320)
+		if err != nil {
+			rig.Missing(t, "powercut", err.Error())
+		}
+		t.Cleanup(func() { must(t, disk.Remove()) })
+		file, err := os.Create(filepath.Join(disk.Path(), "file"))
+		must(t, err)
+		_, err = file.WriteString("synced")
+		must(t, errors.Join(err, file.Sync()))
+		_, err = file.WriteString(" and unsynced")
+		must(t, errors.Join(err, file.Close(), disk.CutPower(), disk.Remount()))
+		if got, err := os.ReadFile(file.Name()); string(got) != "synced" {
+			t.Errorf("after a power cut, the file on %s holds %q (error: %v), want only the synced part", kind, got, err)
+		}
+	}
 }
 
 func TestProductionLostDisk(t *testing.T) {

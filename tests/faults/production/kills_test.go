@@ -37,6 +37,7 @@ func TestProducersOutliveLeaders(t *testing.T) {
 			librdkafka.awaitAcks(t)
 		}
 		awaitWrites()
+		raiseLocalRetention(t, c)
 
 		began, kills, rounds := time.Now(), 0, rig.Rounds(t, 3, 51)
 		for ; kills < max(len(c.Nodes), rounds); kills++ {

@@ -42,6 +42,7 @@ func TestUpgradeInProduction(t *testing.T) {
 		updates := compact.StartLoad(t, c.Addr(), seed, []rig.Topic{table},
 			compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 5, Pace: 50 * time.Millisecond, Keep: 50})
 		stopCommits := startCommits(t, c)
+		raiseLocalRetention(t, c)
 		restarts := 0
 		for range rig.Rounds(t, 1, 3) {
 			for _, binary := range []string{rig.Binary(t), released} {
