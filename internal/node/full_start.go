@@ -10,8 +10,8 @@ import (
 )
 
 // startBytes is the minimum free disk space for startup. A starting broker has to write its start counter, its
-// quorum election state and its registration.
-const startBytes = 1 << 20
+// quorum election state and its registration, and the quorum accepts no entry unless 1 MiB stays free.
+const startBytes = 2 << 20
 
 // releaseReserveIfFull frees the disk space that is reserved for metadata if the disk is too full to start. The
 // broker then serves reads and rejects writes.
@@ -36,11 +36,12 @@ func (n *Node) releaseReserveIfFull() {
 // explainFull adds to an out-of-space error how much free space startup needs, and in which directory. It returns
 // other errors unchanged.
 func (n *Node) explainFull(err error) error {
-	if !errors.Is(err, vfs.ErrNoSpace) {
+	isRefused := errors.Is(err, quorum.ErrNoSpace)
+	if !isRefused && !errors.Is(err, vfs.ErrNoSpace) {
 		return err
 	}
 	free, total, spaceErr := n.o.Env.FS.Space(n.o.DataDir)
-	if spaceErr != nil {
+	if spaceErr != nil || isRefused && free >= startBytes { // The full disk may be that of another controller.
 		return err
 	}
 	withheld, _ := vfs.Withheld(n.o.Env.FS, n.o.DataDir) // without the figure, the advice is only less precise
@@ -61,7 +62,7 @@ func fullDiskAdvice(free, total, withheld int64) string {
 	if free > 0 || withheld == 0 {
 		return "delete something else on that disk, or make it larger"
 	}
-	advice := "freed space first refills the blocks that are reserved for root, so free space until df shows 1 MiB available"
+	advice := "freed space first refills the blocks that are reserved for root, so free space until df shows 2 MiB available"
 	if missing := total/rootReserveShare + ext4OwnReserve - withheld; missing >= 0 {
 		advice += fmt.Sprintf(" (up to %d bytes with ext4's default reserve of 5 %%)", missing+startBytes)
 	}

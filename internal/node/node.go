@@ -180,7 +180,7 @@ func begin(ctx context.Context, o Options, olderCopy bool) (*Node, error) {
 	n := &Node{o: o, olderCopy: olderCopy, started: o.Env.Clock.Now(), done: make(chan struct{})}
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	err := n.start(ctx, background)
+	err := n.explainFull(n.start(ctx, background))
 	if errors.Is(err, quorum.ErrOlderCopy) {
 		err = n.awaitCluster(ctx, err)
 	}

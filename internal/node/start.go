@@ -106,7 +106,7 @@ func (n *Node) openDirectory() (err error) {
 		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log,
 		JournalBytes: datadir.JournalBytesFor(n.o.Memory)})
 	if err != nil {
-		return n.explainFull(err)
+		return err
 	}
 	if n.dir.Identity().Starts > 1 && n.dir.PreviousEpoch() == datadir.NoBrokerEpoch {
 		n.o.Log.Warn("the previous run of this broker has not recorded a clean shutdown")

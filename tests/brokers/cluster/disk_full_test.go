@@ -83,11 +83,13 @@ func TestNode_SaysWhatAStartNeeds(t *testing.T) {
 		if err := r.Env.Disk.Remove("/data/quorum/reserve"); err != nil {
 			t.Fatal(err)
 		}
-		fill(t, r.Env.Disk, 0)
-		if err := r.Start(); err == nil || !strings.Contains(err.Error(), "needs 1048576 bytes free in /data to start, and 0 are free") {
-			t.Fatalf("a start without any space: %v", err)
+		for _, free := range []int64{0, 512 << 10} { // With the second, the directory opens, but the broker cannot register.
+			fill(t, r.Env.Disk, free)
+			if err := r.Start(); err == nil || !strings.Contains(err.Error(), "needs 2097152 bytes free in /data to start") {
+				t.Fatalf("a start with %d free bytes: %v", free, err)
+			}
 		}
-		fill(t, r.Env.Disk, 1<<20)
+		fill(t, r.Env.Disk, 2<<20)
 		r.MustStart()
 		if records, err := r.ReadAll("orders", 0); err != nil || len(records) != 20 {
 			t.Errorf("%d records, %v", len(records), err)
