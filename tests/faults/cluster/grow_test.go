@@ -78,6 +78,7 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 		{Name: "acks-one", AcksOne: true, Topics: g.topics, SizeMin: 100, Window: 16, Pace: 5 * time.Millisecond,
 			Compress: kgo.NoCompression()},
 	})
+	g.load.AllowOldEnds() // A reassignment replaces a running leader, which may hear of that after its successor.
 	t.Cleanup(g.load.Stop)
 	return g
 }
