@@ -168,3 +168,11 @@ func TestClientConfig_TakesKafkasFile(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestSuggestedCommandsKeepTheClientFile(t *testing.T) {
+	a := &App{Brokers: []string{"a:9092"}, file: "my client.properties"}
+	want := "run `holdfast mirror status -b a:9092 -F 'my client.properties'`"
+	if got := a.addTargetFlags("run `holdfast mirror status`"); got != want {
+		t.Errorf("the advice is %q; want %q", got, want)
+	}
+}

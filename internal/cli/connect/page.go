@@ -29,20 +29,17 @@ func (p *Page) Grid(header []any, rows [][]any) {
 	}
 }
 
-// addTargetFlags adds this command's --profile and -b flags to the commands suggested in `text`. The user may be
+// addTargetFlags adds this command's ClusterFlags to the commands suggested in `text`. The user may be
 // working with two clusters, and a suggested command must not reach the wrong one.
 func (a *App) addTargetFlags(text string) string {
 	var flags []string
-	if a.Profile != "" {
-		flags = append(flags, "--profile", shell.Word(a.Profile))
-	}
-	if len(a.Brokers) > 0 {
-		flags = append(flags, "-b", shell.Word(strings.Join(a.Brokers, ",")))
+	for _, word := range a.ClusterFlags() {
+		flags = append(flags, shell.Word(fmt.Sprint(word)))
 	}
 	return mirrorstatus.WithTargetFlags(text, strings.Join(flags, " "))
 }
 
-// RetargetFix adds this command's --profile and -b flags to the commands suggested in an error's fix, so that they
+// RetargetFix adds this command's ClusterFlags to the commands suggested in an error's fix, so that they
 // address the same cluster.
 func (a *App) RetargetFix(err error) error {
 	if f, is := errors.AsType[*failure.Failure](err); is {
@@ -51,7 +48,7 @@ func (a *App) RetargetFix(err error) error {
 	return err
 }
 
-// Say prints one line to stderr, with control characters escaped and with this command's --profile and -b added to
+// Say prints one line to stderr, with control characters escaped and with this command's ClusterFlags added to
 // suggested commands.
 func (a *App) Say(format string, args ...any) {
 	a.Talk("%s", a.addTargetFlags(display.Clean(fmt.Sprintf(format, args...))))
