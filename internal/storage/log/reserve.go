@@ -34,9 +34,9 @@ func (l *Log) reserve(f vfs.File, p *writePosition, n int64) bool {
 	return p.reserved
 }
 
-// endsInZeroes reports whether a scanned segment has only zeroes behind its last valid batch, as a reservation leaves
-// them where it lengthens the file. Older versions reserved space on such file systems. Corruption can look the same,
-// so the caller must also know that no acknowledged offset is missing.
+// endsInZeroes reports whether a scanned segment has only zeroes after its last valid batch. On some file systems,
+// reserving space appends zeroes to the file, and versions before 0.5.0 reserved space there too. Corruption can look
+// the same, so the caller must also know that no acknowledged offset is missing.
 func (p *piece) endsInZeroes() bool {
 	if p.ID != 0 { // a replacement is never appended to, and has reserved nothing
 		return false
