@@ -169,8 +169,7 @@ var promises = []promise{
 	{
 		name: "tiered-storage", minutes: 4,
 		claim: "Every acknowledged record of a tiered topic is read once and in order after its eviction, although one or all brokers " +
-			"are killed and the store, a directory, is unavailable for a while. " +
-			"A retry that arrives after the eviction [can be stored twice](tiering.md).",
+			"are killed and the store, a directory, is unavailable for a while.",
 		parts: []part{{suite: "production-faults", tests: "TestProductionTiering", rounds: 3,
 			show: sums(lostWrites + " in {rounds} rounds; {figures}")}},
 	},

@@ -51,6 +51,8 @@ type AppendRequest struct {
 	// Waiter is told when the outcome is known; nil when nobody waits. It is
 	// registered only when the result says Waiting.
 	Waiter *purgatory.Waiter
+	// StoreDeadline is until when a retry may wait for the download of the evicted batch that it is compared with.
+	StoreDeadline time.Time
 
 	twin storedDuplicate // the stored batch with the same numbers, once it was compared
 }
@@ -134,7 +136,8 @@ func (p *Partition) append(r AppendRequest) AppendResult {
 		}
 		if result.compare != nil {
 			p.release(&a)
-			r.twin = p.compareDuplicate(*result.compare, r.Records, rules)
+			r.twin = *result.compare
+			r.twin.match = p.compareDuplicate(r.twin, &r, rules)
 			continue
 		}
 		if result.Code == kafka.ErrNone {

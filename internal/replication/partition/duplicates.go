@@ -17,9 +17,10 @@ type duplicateMatch uint8
 const (
 	notCompared duplicateMatch = iota
 	alike
-	different  // The records differ: another client guessed the producer id, or the producer reused its sequence numbers.
-	gone       // The stored batch was deleted, declared lost, or lost records to compaction.
-	unreadable // The stored batch is corrupt, and may yet be repaired.
+	different     // The records differ: another client guessed the producer id, or the producer reused its sequence numbers.
+	gone          // The stored batch was deleted, declared lost, or lost records to compaction.
+	unreadable    // The stored batch is corrupt, and may yet be repaired.
+	notDownloaded // The stored batch is evicted, and the store has failed or has not answered in time.
 )
 
 // storedDuplicate identifies the stored batch that has the same producer id, epoch and sequence numbers as a
@@ -31,28 +32,52 @@ type storedDuplicate struct {
 	match      duplicateMatch
 }
 
-// compareDuplicate reads the stored batch t, compares it with the produced batch `sent`, and returns t with the
-// result. It runs without the partition lock, because the disk may be slow and both batches may need decompression.
-func (p *Partition) compareDuplicate(t storedDuplicate, sent []byte, rules record.Rules) storedDuplicate {
+// compareDuplicate compares the stored batch t with the produced batch. It runs without the partition lock, because the
+// disk or the store may be slow, and both batches may need decompression.
+func (p *Partition) compareDuplicate(t storedDuplicate, r *AppendRequest, rules record.Rules) duplicateMatch {
 	stored, err := p.readBatch(t)
+	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && !hasSameSequences(stored, r.Records) {
+		return p.compareEvicted(t, r, rules)
+	}
 	equal := false
-	if err == nil && hasSameSequences(stored, sent) {
-		equal, err = record.SameRecords(stored, sent, rules)
-	} else if err == nil {
-		err = log.ErrOffsetOutOfRange
+	if err == nil {
+		equal, err = record.SameRecords(stored, r.Records, rules)
 	}
-	switch {
-	case errors.Is(err, log.ErrOffsetOutOfRange):
-		t.match = gone
-	case err != nil:
+	if err != nil {
 		p.tellUnreadable(err)
-		t.match = unreadable
-	case equal:
-		t.match = alike
-	default:
-		t.match = different
 	}
-	return t
+	return matchOf(equal, err)
+}
+
+// compareEvicted is compareDuplicate for a batch that is not in the local log. A download continues after the deadline,
+// so that the client's next attempt finds the batch in the cache.
+func (p *Partition) compareEvicted(t storedDuplicate, r *AppendRequest, rules record.Rules) duplicateMatch {
+	if o := p.snapshot(); t.base < o.LogStart || t.base >= o.LocalStart {
+		return gone
+	}
+	expired := make(chan struct{})
+	timer := p.clock.AfterFunc(r.StoreDeadline.Sub(p.clock.Now()), func() { close(expired) })
+	defer timer.Stop()
+	stored, err := p.readStoreUntil(expired, t.base, 1)
+	if err != nil {
+		return notDownloaded
+	}
+	// Batches in the store have no producer id, so their offsets identify them.
+	if h, err := record.ParseHeader(stored); err != nil || h.BaseOffset != t.base || h.BaseOffset+kafka.Offset(h.Count) != t.last+1 {
+		return gone
+	}
+	return matchOf(record.SameRecords(stored, r.Records, rules))
+}
+
+// matchOf converts the result of record.SameRecords.
+func matchOf(equal bool, err error) duplicateMatch {
+	switch {
+	case err != nil:
+		return unreadable
+	case equal:
+		return alike
+	}
+	return different
 }
 
 // readBatch returns the stored batch that contains t.last. It verifies the bytes, so that corruption is not
@@ -98,6 +123,9 @@ func (p *Partition) duplicateLocked(r AppendRequest, c *config.Topic, h record.H
 	case r.twin.match == unreadable:
 		return AppendResult{Code: kafka.ErrKafkaStorageError,
 			Message: "the batch may be a retry, and the stored one that it has to be compared with is damaged"}
+	case r.twin.match == notDownloaded:
+		return AppendResult{Code: kafka.ErrKafkaStorageError,
+			Message: "the batch may be a retry, and the evicted one that it has to be compared with could not be downloaded; send it again"}
 	}
 	if producers.Admits(h, r.Owner) {
 		producers.Own(h, r.Owner)

@@ -124,6 +124,24 @@ func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
 	}
 }
 
+// The leader does not know that the retry is from the original writer, as after a failover.
+func TestRepeated_TheFirstCopyWasEvicted(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	a.produce("y")
+	a.flush()
+	a.trim(1)
+	b := record.NewBuilder(record.Options{})
+	b.Append(1000, nil, []byte("x"))
+	uploaded, err := b.Build(nil)
+	c.must(err)
+	a.SetEvicted(partition.Tier{Exists: true, Evictable: 1}, &fakeEvicted{result: partition.EvictedResult{Batches: uploaded, End: 1}})
+	a.send(sent{who: "User:app", value: "other"}).want(kafka.ErrUnknownProducerID)
+	a.send(sent{who: "User:app", value: "x"}).want(kafka.ErrNone)
+}
+
 // Compaction has removed the original batch. That must not be reported as corruption.
 func TestRepeated_TheFirstCopyWasCompacted(t *testing.T) {
 	ground := env.NewTest(1)

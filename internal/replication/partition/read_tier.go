@@ -69,7 +69,10 @@ const evictedBytesMax = 8 << 20
 // ErrEvicted is returned by LookUp if the answer may be an evicted record. LookUpInStore then finds the answer.
 var ErrEvicted = errors.New("the look-up has to read the store")
 
-var errNoStore = errors.New("this broker cannot read evicted records")
+var (
+	errNoStore          = errors.New("this broker cannot read evicted records")
+	errStillDownloading = errors.New("the evicted records are still being downloaded")
+)
 
 // readConsumer serves a consumer whose position is in range, from the log or from the store. Repairs and uploads read
 // only the log.
@@ -182,6 +185,15 @@ func (r *ReadResult) AppendBatches(dst []byte) ([]byte, error) {
 // `from` and the first batch have no record. The result is one empty batch if no evicted record follows, and nil if
 // `from` is not evicted. ReadStore waits for the store.
 func (p *Partition) ReadStore(ctx context.Context, from kafka.Offset, maxBytes int) ([]byte, error) {
+	batches, err := p.readStoreUntil(ctx.Done(), from, maxBytes)
+	if errors.Is(err, errStillDownloading) {
+		return nil, ctx.Err()
+	}
+	return batches, err
+}
+
+// readStoreUntil is ReadStore that fails with errStillDownloading when `stop` is closed.
+func (p *Partition) readStoreUntil(stop <-chan struct{}, from kafka.Offset, maxBytes int) ([]byte, error) {
 	for {
 		o := p.snapshot()
 		if from < o.LogStart || from >= o.LocalStart {
@@ -197,8 +209,8 @@ func (p *Partition) ReadStore(ctx context.Context, from kafka.Offset, maxBytes i
 		}
 		select {
 		case <-got.Downloading:
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		case <-stop:
+			return nil, errStillDownloading
 		}
 	}
 }

@@ -299,9 +299,16 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 		p.a.noteWeakAcks(&p.request, part.Topic(), acks, rule.warn)
 	}
 	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Claim: claim,
-		Wait: rule.wait, Waiter: p.waiter}
+		Wait: rule.wait, Waiter: p.waiter, StoreDeadline: p.patienceEnd()}
 	if order := &p.request.Conn.inOrder; order.some.Load() {
-		request.Behind = order.check(p.placeOf(t, in.Partition), originOf(in.Records)) != kafka.ErrNone
+		earlier := order.check(p.placeOf(t, in.Partition), originOf(in.Records))
+		// The earlier batch may be a retry that could not be compared. The partition remembers only a producer's last few
+		// batches, so it would forget the original if it accepted more.
+		if earlier == kafka.ErrKafkaStorageError {
+			out.ErrorCode = int16(earlier)
+			return out, appendWait{atLeast: rule.atLeast}
+		}
+		request.Behind = earlier != kafka.ErrNone
 	}
 	res := p.appendPatiently(part, request)
 	if res.Code == kafka.ErrOutOfOrderSequenceNumber {

@@ -41,11 +41,7 @@ func (p *producing) appendPatiently(to *partition.Partition, r partition.AppendR
 	if p.a.patient.Add(int64(len(r.Records))) > patienceMax {
 		return result
 	}
-	end := p.request.Received.Add(patience)
-	if p.deadline.Before(end) {
-		end = p.deadline
-	}
-	for clock.Now().Before(end) {
+	for end := p.patienceEnd(); clock.Now().Before(end); {
 		t := clock.NewTimer(patiencePace)
 		<-t.C()
 		if to.Admits() == kafka.ErrNotEnoughReplicas {
@@ -60,6 +56,14 @@ func (p *producing) appendPatiently(to *partition.Partition, r partition.AppendR
 	now := clock.Now()
 	p.request.Conn.vain.Store(&now)
 	return result
+}
+
+// patienceEnd returns until when the request may hold up its connection before a batch is refused.
+func (p *producing) patienceEnd() time.Time {
+	if end := p.request.Received.Add(patience); end.Before(p.deadline) {
+		return end
+	}
+	return p.deadline
 }
 
 // isNumbered reports whether the producer's own numbers keep the batch in order.

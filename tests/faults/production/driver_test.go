@@ -51,7 +51,7 @@ func runFaults(t *testing.T, what string, rounds int, faults ...fault) {
 		r.startLoad(seed)
 		defer r.load.Stop()
 		r.awaitRecovery()
-		raiseLocalRetention(t, c)
+		awaitEviction(t, c)
 		for injected < rig.Rounds(t, 1, rounds) {
 			for _, f := range faults {
 				for _, victim := range r.victims() {

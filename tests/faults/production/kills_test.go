@@ -37,7 +37,7 @@ func TestProducersOutliveLeaders(t *testing.T) {
 			librdkafka.awaitAcks(t)
 		}
 		awaitWrites()
-		raiseLocalRetention(t, c)
+		awaitEviction(t, c)
 
 		began, kills, rounds := time.Now(), 0, rig.Rounds(t, 3, 51)
 		for ; kills < max(len(c.Nodes), rounds); kills++ {
@@ -55,7 +55,6 @@ func TestProducersOutliveLeaders(t *testing.T) {
 		wrote := time.Since(began)
 		java.stop(t)
 		librdkafka.stop(t)
-		awaitEviction(t, c)
 		result := audit(t, c, load, ledger, topics).Result("Java and librdkafka write while leaders are killed", seed)
 		result.Rounds, result.Seconds = kills, time.Since(began).Seconds()
 		result.Figures = fmt.Sprintf("in %v, Java wrote %d records and librdkafka %d",

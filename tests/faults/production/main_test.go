@@ -60,13 +60,6 @@ func spreadLeaders(t *testing.T, c *production.Cluster, topics ...string) {
 	}
 }
 
-// raiseLocalRetention waits for the tiered topic's first eviction, and then keeps its records on disk for a minute. A
-// new leader needs the original batch to recognise a producer's retry: see docs/reference/tiering.md.
-func raiseLocalRetention(t *testing.T, c *production.Cluster) {
-	awaitEviction(t, c)
-	c.Admin.Do("topic", "alter", production.Tiered.Name, "--set", "local.retention.ms=60000")
-}
-
 // audit pauses the load, reads the topics from their start, and compares them with what was acknowledged.
 func audit(t *testing.T, c *production.Cluster, load *rig.Load, ledger *rig.Ledger, topics []rig.Topic) rig.Outcome {
 	t.Helper()

@@ -33,7 +33,6 @@ func TestProductionRestore(t *testing.T) {
 		must(t, c.CreateTopics(events, forbidden))
 		listAccess := func() string { return c.Admin.Do("user", "list") + c.Admin.Do("acl", "list") }
 		access := listAccess()
-		setLocalRetention(t, c, waitTimeout)
 		var earlier sites.Logs
 		for round := range result.Rounds {
 			app := startApplication(t, c.Addr(), rng.Uint64(), events, production.Tiered)

@@ -27,7 +27,6 @@ func TestProductionTiering(t *testing.T) {
 	production.Run(t, production.Options{RoundTrip: betweenZones, Set: store.Settings()}, func(c *production.Cluster) {
 		began, seed, rounds, ledger := time.Now(), rig.Seed(t), rig.Rounds(t, 1, 3), rig.NewLedger()
 		topic, topics := production.Tiered.Name, []rig.Topic{production.Tiered}
-		setLocalRetention(t, c, waitTimeout)
 		load := rig.StartLoad(t, c.Addr(), ledger, seed, []rig.WriterSpec{
 			{Name: "small", Topics: topics, SizeMin: 16, SizeMax: 500, Window: 200, Rate: 100, Linger: 50 * time.Millisecond},
 			{Name: "large", Topics: topics, SizeMin: 20 << 10, SizeMax: 200 << 10, Window: 8, Rate: 2}})
@@ -39,8 +38,6 @@ func TestProductionTiering(t *testing.T) {
 			must(t, load.WaitAcks(200, waitTimeout))
 			c.Nodes[round%len(c.Nodes)].Kill()
 			must(t, load.WaitAcks(400, waitTimeout))
-			must(t, load.Pause(waitTimeout)) // All retries end before the eviction.
-			load.Resume()
 			awaitAllEvicted(t, c)
 			must(t, c.Start())
 			must(t, c.WaitISR(waitTimeout, topic))
@@ -56,7 +53,6 @@ func TestProductionTiering(t *testing.T) {
 			store.Start()
 		}
 		must(t, load.Pause(waitTimeout))
-		setLocalRetention(t, c, time.Second)
 		awaitEmptyReplicas(t, c)
 		result := audit(t, c, load, ledger, topics).Result("records are evicted while brokers are killed and the store fails", seed)
 		logs, size := readSettled(t, c.Addr(), topic), 0
@@ -74,20 +70,12 @@ func TestProductionTiering(t *testing.T) {
 	})
 }
 
-// awaitAllEvicted waits until the leaders have evicted all records that the tiered topic has now. The local retention is short
-// only meanwhile, because a write that is retried at a new leader after its eviction can be stored twice.
+// awaitAllEvicted waits until the leaders have evicted all records that the tiered topic has now.
 func awaitAllEvicted(t *testing.T, c *production.Cluster) {
 	t.Helper()
-	setLocalRetention(t, c, time.Second)
 	client := rig.NewClient(t, c.Addr(), longTimeout)
 	defer client.Close()
 	awaitEndOffsets(t, client, "local log start offset", kadm.NewClient(client).ListLocalLogStartOffsets, production.Tiered.Name)
-	setLocalRetention(t, c, waitTimeout)
-}
-
-func setLocalRetention(t *testing.T, c *production.Cluster, d time.Duration) {
-	t.Helper()
-	awaitSuccess(t, c, "topic", "alter", production.Tiered.Name, "--set", fmt.Sprint("local.retention.ms=", d.Milliseconds()), "--yes")
 }
 
 func awaitEmptyReplicas(t *testing.T, c *production.Cluster) {

@@ -42,7 +42,9 @@ func TestUpgradeInProduction(t *testing.T) {
 		updates := compact.StartLoad(t, c.Addr(), seed, []rig.Topic{table},
 			compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 5, Pace: 50 * time.Millisecond, Keep: 50})
 		stopCommits := startCommits(t, c)
-		raiseLocalRetention(t, c)
+		awaitEviction(t, c)
+		// A new leader of 0.4.0 recognises a producer's retry only while the original batch is on its disk.
+		c.Admin.Do("topic", "alter", production.Tiered.Name, "--set", "local.retention.ms=60000")
 		restarts := 0
 		for range rig.Rounds(t, 1, 3) {
 			for _, binary := range []string{rig.Binary(t), released} {
