@@ -78,8 +78,8 @@ var remedies = map[Reason]string{
 		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
 	StalledPartition: "The member may be blocked at a record, have paused the partition, or have only aborted " +
 		"records left. Check its log and the next record, or restart it.",
-	NoProgress: "This is normal for an application that commits rarely, as Flink does at its checkpoints. If it should have " +
-		"committed by now, check its log and the next record.",
+	NoProgress: "This is normal for an application that commits rarely, as Flink does at its checkpoints, or that has only " +
+		"aborted records left. If it should have committed by now, check its log and the next record.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
 		"records over more keys, or process them faster.",
 	SlowMember: "If its committed offsets advance, the member is catching up or is slower than the producers. If the list of " +
