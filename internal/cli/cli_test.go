@@ -152,7 +152,7 @@ func TestExit_StatusesOfTheCommandLine(t *testing.T) {
 		{"sim -seed 3", 2, "two dashes: --seed"},
 		{"consume here --partition 1", 2, "Did you mean --partitions?"},
 		{"consume here --from-beginning", 2, "Did you mean --offset start (the default)?"},
-		{"produce here -p abc", 2, `"-p, --partition" flag: expected a number`},
+		{"produce here -p abc", 2, `"-p, --partition" flag: expected a whole number`},
 		{"topic list -O xml", 2, "expected one of text"},
 		{"topic list -O xml", 2, "`holdfast topic list --help`"},
 		{"topic alter here -b " + addr, 2, "`holdfast topic alter --help`"},

@@ -339,3 +339,14 @@ func TestDoctor_ConnectNamesAnAuthorityThatOnlyTheClientHas(t *testing.T) {
 	got := hf(t, "", "doctor", "connect", strings.Replace(fakeSecured(t, &cert, nil), "127.0.0.1", "localhost", 1), "-F", file)
 	got.want(t, got.code, `when its authority "CN=brief" ends`)
 }
+
+// The user may be created meanwhile, so the command goes on waiting.
+func TestHealthWait_SaysThatTheLoginIsRefused(t *testing.T) {
+	t.Parallel()
+	r := hf(t, "", "cluster", "health", "--wait", "1s", "-b", fakeSecured(t, nil, nil), "-X", "security.protocol=SASL_PLAINTEXT",
+		"-X", "sasl.mechanism=PLAIN", "-X", "sasl.username=alice", "-X", "sasl.password=wrong").want(t, 1)
+	if notice, rest, _ := strings.Cut(r.err, "trying again"); !strings.Contains(notice, "alice") || rest == "" ||
+		strings.Contains(rest, "trying again") {
+		t.Errorf("want the cause once, before the wait:\n%s", r.err)
+	}
+}

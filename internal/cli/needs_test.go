@@ -25,6 +25,10 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 	}
 	operate("acl create ANONYMOUS --allow describe --topic seen")
 	operate("cluster config set security.mode=enforce")
+	operate("user create bob")
+	for _, line := range []string{"user alter bob --new-password", "user delete bob -y"} {
+		at(line).want(t, 1, "ALTER on the cluster")
+	}
 	advised := regexp.MustCompile("`holdfast (acl create USER [^`]*)`")
 	for _, c := range [][2]string{
 		{"produce seen", "WRITE on topic seen"}, // without WRITE on any topic, the client gets no producer ID
@@ -45,6 +49,7 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		{"topic apply -y -f " + properties(t, "{name: applied, partitions: 1}"), "on each topic"},
 		{"cluster config get", "DESCRIBE_CONFIGS on the cluster"},
 		{"user list", "DESCRIBE on the cluster"},
+		{"user create ann", "ALTER on the cluster"},
 	} {
 		r := at(c[0]).want(t, 1, c[1], "A deny ACL")
 		for range 2 { // a command may need both a topic ACL and a group ACL

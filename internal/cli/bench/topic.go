@@ -49,7 +49,8 @@ func (t *topic) create(ctx context.Context) error {
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return failure.WithFix(fmt.Errorf("topic %s exists already, and bench writes only to a topic of its own", t.name),
-			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("bench").With("--existing-topic", t.name))
+			"Choose another name. If its consumers may get test records: `%s`.",
+			shell.Holdfast("bench").With("--existing-topic", t.name).With(a.ClusterFlags()...))
 	case answer.Err != nil && !errors.Is(err, kerr.RequestTimedOut):
 		return a.ExplainTestTopic(answer, "create,write,read,delete,describe-configs", cmp.Or(a.topic.New, "holdfast-bench-*"))
 	case err != nil:

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/platform/vnet"
 )
 
@@ -29,6 +30,7 @@ func (a *app) checkWithin(cmd *cobra.Command, wait time.Duration, check func(con
 	if err := a.awaitStart(cmd.Context(), c, wait); err != nil {
 		return err
 	}
+	hasExplained := false
 	for {
 		left, answered := max(0, wait-a.Streams.Clock.Since(began)), false
 		err := a.AskFor(cmd, left, func(ctx context.Context, adm *kadm.Client) error {
@@ -37,6 +39,12 @@ func (a *app) checkWithin(cmd *cobra.Command, wait time.Duration, check func(con
 		})
 		if answered && !isDenied(err) || left == 0 || errors.Is(err, context.Canceled) || errors.Is(err, connect.ErrHTTP) {
 			return err
+		}
+		// A refusal does not end the wait, because a script may be creating the user or its ACLs.
+		if !hasExplained && (connect.IsAccessError(err) || isDenied(err)) {
+			hasExplained = true
+			a.Say("%v", err)
+			a.Say("trying again for up to %s; check the login and its permissions if this lasts", units.Duration(wait))
 		}
 		ctx, cancel := a.Interruptible(cmd.Context())
 		goesOn := clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil)

@@ -18,7 +18,11 @@ func InWords(err error) error {
 	if !ok || !whole {
 		return err
 	}
-	return errors.New(before + strings.Replace(why, "invalid syntax", "expected a number", 1))
+	expected := "expected a number"
+	if strings.HasPrefix(after, "ParseInt") || strings.HasPrefix(after, "ParseUint") {
+		expected = "expected a whole number"
+	}
+	return errors.New(before + strings.Replace(why, "invalid syntax", expected, 1))
 }
 
 // UsageFix says how a command line that was refused is meant.

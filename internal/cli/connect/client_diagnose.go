@@ -288,8 +288,16 @@ func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err err
 		}
 		return problem{fmt.Sprintf("%s refuses the login of %s by %s: %s", address, s.User(), s.Mechanism(), reasonOf(err)), sideClient,
 			"Check sasl.username and sasl.password. The user must have a password for this sasl.mechanism."}, true
+	case s.User() != "":
+		return delayedLogin(address, s.User()), true
 	}
 	return problem{}, false
+}
+
+// delayedLogin is the problem of a login that timed out at a broker that answers other requests.
+func delayedLogin(address, user string) problem {
+	return problem{fmt.Sprintf("%s is up, but has not answered the login of %s", address, user), sideClient,
+		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password."}
 }
 
 // reasonOf returns the broker's message from an authentication error, without the name of the error code.
@@ -332,6 +340,9 @@ func tlsProblem(address string, err error) (problem, bool) {
 		}
 		return problem{fmt.Sprintf("the certificate of %s is signed by %s, whom this client does not trust", address, by), sideClient,
 			"Set ssl.truststore.location (or ssl.ca.location) to a file with the certificate of that authority."}, true
+	case errors.As(err, &name) && net.ParseIP(name.Host) != nil && slices.Contains(name.Certificate.DNSNames, name.Host):
+		return problem{fmt.Sprintf("the certificate of %s has %s as a DNS name, and not as an IP address", address, name.Host), SideBroker,
+			fmt.Sprintf("Issue the broker's certificate again, with subjectAltName=IP:%s.", name.Host)}, true
 	case errors.As(err, &name):
 		return problem{fmt.Sprintf("the certificate of %s is for %s, not for %s", address, display.SomeNames(namesIn(name.Certificate)),
 			name.Host), SideBroker,
@@ -379,6 +390,12 @@ type accessError string
 // Error implements error.
 func (e accessError) Error() string { return string(e) }
 
+// IsAccessError reports whether a connection has failed because of TLS or authentication.
+func IsAccessError(err error) bool {
+	_, is := errors.AsType[accessError](err)
+	return is
+}
+
 // ExplainSecured diagnoses a failed connection. It returns an error with a fix if TLS or authentication is the
 // cause, and nil otherwise.
 func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
@@ -420,8 +437,8 @@ func explainDelayedLogin(ctx context.Context, c ops.ClientConfig) error {
 	if at == "" {
 		return nil
 	}
-	return failure.WithFix(accessError(display.Clean(fmt.Sprintf("%s is up, but has not answered the login of %s", at, c.Security.User()))),
-		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password.")
+	p := delayedLogin(at, c.Security.User())
+	return failure.WithFix(accessError(display.Clean(p.what)), "%s", p.fix)
 }
 
 // IsSecurityError reports whether err is definitely a TLS or authentication error.

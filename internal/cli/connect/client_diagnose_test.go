@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"crypto/x509/pkix"
 	"io"
 	"net"
@@ -63,5 +64,20 @@ func TestExplainSecured_ALoginThatIsHeldBack(t *testing.T) {
 	why := ExplainSecured(t.Context(), c, context.DeadlineExceeded)
 	if why == nil || !strings.Contains(why.Error(), "has not answered the login of ann") {
 		t.Errorf("the explanation is %v", why)
+	}
+}
+
+func TestLoginProblem_NamesADelayedLogin(t *testing.T) {
+	c := withLogin(t, "a.example:9093", "security.protocol=SASL_PLAINTEXT")
+	seen := listenerInfo{speaks: ops.SpokenKafka, mechanisms: []string{"PLAIN"}}
+	if got, _ := loginProblem(c, c.Brokers[0], seen, context.DeadlineExceeded); !strings.Contains(got.fix, "wrong passwords") {
+		t.Errorf("the problem is %+v", got)
+	}
+}
+
+func TestTLSProblem_AnAddressGivenAsADNSName(t *testing.T) {
+	err := (&x509.Certificate{DNSNames: []string{"192.0.2.1"}}).VerifyHostname("192.0.2.1")
+	if got, _ := tlsProblem("192.0.2.1:9093", err); !strings.Contains(got.fix, "IP:192.0.2.1") {
+		t.Errorf("the problem is %+v", got)
 	}
 }

@@ -98,7 +98,7 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 		a.operatorErr = err
 	}
 	adm, plainErr := a.connect(ctx, c, worksAtLimit(cmd))
-	_, barred := errors.AsType[accessError](plainErr)
+	barred := IsAccessError(plainErr)
 	if barred && a.operatorErr != nil {
 		return nil, a.addSecretHint(plainErr)
 	}

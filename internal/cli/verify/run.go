@@ -43,7 +43,7 @@ func (a *app) run(ctx context.Context) error {
 	load := verifier.Load{Run: run, Topic: cmp.Or(a.topic.Existing, a.topic.New, "holdfast-verify-"+run),
 		AcksOne: acksOne, Idempotent: !acksOne && !a.noIdempotence, Rate: a.rate, Size: a.size}
 	name := cmp.Or(a.file, "holdfast-verify-"+run+".acks")
-	file, err := createFile(name) // Create the file before the topic, so that a full disk leaves no topic behind.
+	file, err := a.createFile(name) // Create the file before the topic, so that a full disk leaves no topic behind.
 	if err != nil {
 		return err
 	}
@@ -69,11 +69,11 @@ func (a *app) run(ctx context.Context) error {
 	return err
 }
 
-func createFile(name string) (*os.File, error) {
+func (a *app) createFile(name string) (*os.File, error) {
 	file, err := ackfile.Create(name)
 	if errors.Is(err, fs.ErrExist) {
 		return nil, failure.WithFix(fmt.Errorf("%s exists already", name),
-			"`%s` checks it again; a new run needs a new file.", shell.Holdfast("verify").With("--check", name))
+			"`%s` checks it again; a new run needs a new file.", shell.Holdfast("verify").With("--check", name).With(a.ClusterFlags()...))
 	}
 	return file, failure.WithFix(err, "--file names another place for the acknowledgements.")
 }

@@ -78,7 +78,8 @@ func (a *app) create(ctx context.Context, adm *kadm.Client, name string) (kadm.M
 	switch {
 	case errors.Is(err, kerr.TopicAlreadyExists):
 		return m, failure.WithFix(fmt.Errorf("topic %s exists already, and verify writes only to a topic of its own", name),
-			"Choose another name. If its consumers may get test records: `%s`.", shell.Holdfast("verify").With("--existing-topic", name))
+			"Choose another name. If its consumers may get test records: `%s`.",
+			shell.Holdfast("verify").With("--existing-topic", name).With(a.ClusterFlags()...))
 	case answer.Err != nil:
 		return m, a.ExplainTestTopic(answer, "create,write,read,describe-configs", cmp.Or(a.topic.New, "holdfast-verify-*"))
 	case err != nil:

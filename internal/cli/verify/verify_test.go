@@ -100,7 +100,7 @@ func TestARunIsCheckedAgainUntilItsRecordsAreDeleted(t *testing.T) {
 		t.Errorf("%d records are stored, with the leaders %v: %+v", stored, leaders, v)
 	}
 	s.verify("--check FILE", 0, fmt.Sprintf("OK: all %d acknowledged records are there", stored))
-	s.verify("--topic other --file FILE", 1, "exists already")
+	s.verify("--topic other --file FILE", 1, "exists already", "verify --check "+s.file+" -b ")
 	if err := s.DeleteRecords("mine", 1, 1); err != nil {
 		t.Fatal(err)
 	}
