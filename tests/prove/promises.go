@@ -14,6 +14,7 @@ type promise struct {
 	name, claim string
 	parts       []part
 	alone       bool // The claim has time limits, so nothing else may run beside its tests.
+	loopback    bool // The tests do not use the cluster of tests/harness/production.
 	minutes     int  // About how long the tests take on two cores.
 }
 
@@ -76,11 +77,11 @@ var promises = []promise{
 			show: sums(lostWrites + " in {rounds} power cuts")}},
 	},
 	{
-		name: "kafka-comparison", minutes: 8,
+		name: "kafka-comparison", minutes: 8, loopback: true,
 		claim: "When all three brokers lose power, Holdfast loses no acknowledged write. Apache Kafka gets the same producers and " +
-			"power cuts. One of the five producers uses `acks=1`, which only Holdfast treats as `acks=all`.",
+			"power cuts. All producers use `acks=all`.",
 		parts: []part{
-			{suite: "powercut", tests: "TestPowerCutOfThreeNothingIsLost", rounds: 4,
+			{suite: "powercut", tests: "TestPowerCutOfThreeOfHoldfast", rounds: 4,
 				show: sums("Holdfast: " + lostWrites + " in {rounds} power cuts")},
 			{suite: "powercut", tests: "TestPowerCutOfThreeOfApacheKafka", rounds: 4,
 				show: sums("Kafka's defaults: {lost} of {acknowledged} in {rounds}")},
@@ -111,8 +112,9 @@ var promises = []promise{
 	},
 	{
 		name: "slow-disk", minutes: 5, alone: true,
-		claim: "A broker whose disk takes 200 ms, or whose network adds 100 ms, is demoted within 15 s. The median latency then returns " +
-			"to at most 1.5 times its usual value. The broker is in sync again within 90 s of its disk's recovery.",
+		claim: "A broker whose disk or network takes 200 ms, [over ten times as long as the others'](../guide/disks.md#a-demoted-broker), " +
+			"is demoted within 15 s. The median latency then returns to at most 1.5 times its usual value. The broker is in sync " +
+			"again within 90 s of its disk's recovery.",
 		parts: []part{{suite: "disks", tests: "TestSlowBrokerIsDemoted TestDemotedBrokerRecovers", rounds: 1, cases: 7,
 			show: slowest(lostWrites+" in {rounds} slowdowns", "demoted after")}},
 	},
@@ -157,7 +159,7 @@ var promises = []promise{
 		name: "grow-and-shrink", minutes: 3,
 		claim: "No write fails or is lost while three brokers grow to six and shrink to three, although the controller and the " +
 			"source and target of a reassignment are killed. Each broker ends within 10 % of the mean size.",
-		parts: []part{{suite: "cluster", tests: "TestGrowAndShrink", rounds: 2, show: sums(lostWrites + " in {rounds} rounds")}},
+		parts: []part{{suite: "cluster", tests: "TestGrowAndShrinkInProduction", rounds: 6, show: sums(lostWrites + " in {rounds} kills")}},
 	},
 	{
 		name: "restore", minutes: 3,
@@ -181,7 +183,7 @@ var promises = []promise{
 			show: sums(lostWrites + " in {rounds} kills")}},
 	},
 	{
-		name: "planted-bugs", minutes: 1,
+		name: "planted-bugs", minutes: 1, loopback: true,
 		claim: "The check for lost and duplicated writes catches brokers with a planted bug: they acknowledge before writing, " +
 			"forget their producers' sequence numbers, or never call fsync.",
 		parts: []part{

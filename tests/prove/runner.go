@@ -118,7 +118,7 @@ func reservePorts() (variable string, reservation io.Closer, err error) {
 
 // judge returns the result of the job's runs.
 func (j *job) judge() record {
-	got := record{Status: passed, Size: j.runs[0].size, Overrides: j.runs[0].overrides, Production: true}
+	got := record{Status: passed, Size: j.runs[0].size, Overrides: j.runs[0].overrides, Production: j.promise != nil && !j.promise.loopback}
 	var failures, gaps []string
 	for i, x := range j.runs {
 		saved := savedRun{Passed: len(x.passed), Skipped: len(x.skipped), Results: x.results}
@@ -126,7 +126,7 @@ func (j *job) judge() record {
 		if j.promise != nil {
 			saved.Part, gaps = j.promise.parts[i].id(), append(gaps, j.promise.parts[i].gaps(x)...)
 		}
-		got.Runs, got.Production = append(got.Runs, saved), got.Production && x.suite.production
+		got.Runs = append(got.Runs, saved)
 	}
 	if len(failures) > 0 {
 		got.Status, got.Problems = failed, failures

@@ -27,8 +27,6 @@ type suite struct {
 	// lasting is set for the randomized cluster simulations ("worlds"), with which every -oldest run begins. It
 	// returns the environment variable that makes the simulations run for about the given duration.
 	lasting func(time.Duration) string
-	// production is true if the tests use the cluster of tests/harness/production.
-	production bool
 	// alone is true if the suite measures time or needs the whole machine. Other suites run concurrently, because
 	// they spend most of their time waiting.
 	alone bool
@@ -110,9 +108,9 @@ var suites = []suite{
 	{name: "drill", pkg: "./tests/faults/drill", tags: "rig", full: 40 * time.Minute, parallel: 2,
 		ci: "TestDrillWithDirectory TestDrillWithGarage"},
 	{name: "tiering", pkg: "./tests/faults/tiering", tags: "rig", full: 30 * time.Minute},
-	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 40 * time.Minute, production: true,
+	{name: "production", pkg: "./tests/faults/production", tags: "rig", full: 40 * time.Minute,
 		args: []string{"-skip", productionFaults}, ci: "TestProductionFeaturesAreOn"},
-	{name: "production-faults", pkg: "./tests/faults/production", tags: "rig", full: 90 * time.Minute, long: true, production: true,
+	{name: "production-faults", pkg: "./tests/faults/production", tags: "rig", full: 90 * time.Minute, long: true,
 		args: []string{"-run", productionFaults}},
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
@@ -127,7 +125,7 @@ var suites = []suite{
 		env: []string{"HOLDFAST_COMPAT_BROKERS=3"}, ci: "TestExactJudge"},
 	{name: "outage", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", guideShareTests}},
 	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
-	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, production: true,
+	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true,
 		args: []string{"-run", clientFailoverTest}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},

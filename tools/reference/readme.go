@@ -48,12 +48,12 @@ const (
 	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
 		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
 	lossConditions = "\nEach system has three brokers, with replication factor 3, and shares two cores with its client. " +
+		"All producers use `acks=all`. " +
 		"Power was cut to all brokers at once, equally often for each system. " +
-		"One of five producers in that test uses `acks=1`, which only Holdfast treats as `acks=all`. " +
-		"Kafka loses its most recent writes, so the share depends on the test."
-	rateConditions = " Rates are medians of rounds of at least 30 s, with `acks=all` and a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
-		"for each broker. Only Holdfast encrypts replication."
-	coldKafka = " A longer warm-up might make Kafka faster."
+		"Without fsync, Kafka loses its most recent writes, so the share depends on the test."
+	rateConditions = " Rates are medians of rounds of at least 30 s, with a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
+		"for each broker. Only Holdfast encrypts replication, and each Kafka broker has a heap of 1 GB."
+	coldKafka = " Kafka's speed had not levelled off, so a longer warm-up might raise it."
 	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"
 )
 

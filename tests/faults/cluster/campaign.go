@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -31,6 +32,8 @@ type Campaign struct {
 	Machines func(testing.TB) Machines
 	// OldEnds: brokers are paused or cut off, see rig.Load.AllowOldEnds.
 	OldEnds bool
+	// AcksAllOnly leaves out the producer with acks=1.
+	AcksAllOnly bool
 	// AuditEvery is how many rounds go by between two complete reads; 0: one. What
 	// the writers and the tail readers saw is judged in every case.
 	AuditEvery int
@@ -142,7 +145,8 @@ func (e *era) run(tb testing.TB, number, rounds int) error {
 		}
 	}
 	e.ledger = rig.NewLedger()
-	e.load = rig.StartLoad(tb, e.cluster.Addr(), e.ledger, e.rng.Uint64(), Writers())
+	writers := slices.DeleteFunc(Writers(), func(w rig.WriterSpec) bool { return e.AcksAllOnly && w.AcksOne })
+	e.load = rig.StartLoad(tb, e.cluster.Addr(), e.ledger, e.rng.Uint64(), writers)
 	defer e.load.Stop()
 	if e.OldEnds {
 		e.load.AllowOldEnds()

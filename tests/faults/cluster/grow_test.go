@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"slices"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/history"
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/production"
 	"holdfast/tests/harness/rig"
 )
 
@@ -27,7 +29,8 @@ func TestGrowAndShrink(t *testing.T) {
 	began, seed := time.Now(), rig.Seed(t)
 	sum := rig.Outcome{Report: history.Report{Counts: map[history.Kind]int64{}}}
 	for round := range rig.Rounds(t, 1, 5) {
-		g := newGrowth(t, seed+uint64(round))
+		g := newGrowth(t)
+		g.startLoad(seed + uint64(round))
 		g.grow()
 		g.shrink()
 		sum.Report, sum.Rounds = rig.Sum(sum.Report, g.judge()), round+1
@@ -35,6 +38,23 @@ func TestGrowAndShrink(t *testing.T) {
 	}
 	sum.Seconds = time.Since(began).Seconds()
 	rig.Record(t, sum.Result("three brokers grow to six and shrink to three, with kills of the controller, a source and a target", seed))
+}
+
+// This is one round of TestGrowAndShrink on the production-shaped cluster, with writes to its tiered topic too.
+func TestGrowAndShrinkInProduction(t *testing.T) {
+	// With the default of slow.broker.ms, a busy test machine would get brokers demoted for minutes.
+	o := production.Options{Spares: 3, RoundTrip: production.BetweenZones, DiskMiB: 1024,
+		Set: append([]string{"slow.broker.ms=5000"}, growthSettings...)}
+	production.Run(t, o, func(c *production.Cluster) {
+		began, seed := time.Now(), rig.Seed(t)
+		g := &growth{t: t, c: c.Cluster, all: slices.Concat(c.Nodes, c.Spares), admin: &c.Admin}
+		g.stopWatch = watchMetadata(t, g.all)
+		g.startLoad(seed, production.Tiered)
+		g.grow()
+		g.shrink()
+		outcome := rig.Outcome{Report: g.judge(), Rounds: g.kills, Seconds: time.Since(began).Seconds()}
+		rig.Record(t, outcome.Result("a production-shaped cluster grows to six brokers and shrinks to three, with kills", seed))
+	})
 }
 
 // growth is the state of one cluster that grows and shrinks.
@@ -46,6 +66,8 @@ type growth struct {
 	topics []rig.Topic
 	ledger *rig.Ledger
 	load   *rig.Load
+	admin  *production.User // It is nil on loopback, where commands need no login.
+	kills  int
 	// stopWatch stops watching the metadata logs and returns their history.
 	stopWatch func() *cluster.MetadataHistory
 }
@@ -57,22 +79,32 @@ const growthWait = 3 * time.Minute
 // and refuse its restart.
 const slowMoves, fastMoves = 250_000, 8_000_000
 
-func newGrowth(t *testing.T, seed uint64) *growth {
-	c := cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Brokers: 6,
-		Set: []string{"move.disk.max.percent=98", "offsets.topic.num.partitions=6"}})
-	g := &growth{t: t, c: c, all: c.Nodes, rng: rand.New(rand.NewPCG(seed, 1)), ledger: rig.NewLedger(),
-		topics: []rig.Topic{{Name: "wide", Partitions: 36, Replicas: 3}, {Name: "more", Partitions: 12, Replicas: 3}}}
+var growthSettings = []string{"move.disk.max.percent=98", "offsets.topic.num.partitions=6"}
+
+// newGrowth starts three of six brokers on loopback.
+func newGrowth(t *testing.T) *growth {
+	c := cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Brokers: 6, Set: growthSettings})
+	g := &growth{t: t, c: c, all: c.Nodes}
 	for _, n := range g.all {
 		n.Place.Members = n.Place.Members[:3]
 	}
 	c.Nodes, g.stopWatch = g.all[:3], watchMetadata(t, g.all)
 	g.must(c.Start())
+	return g
+}
+
+// startLoad creates and fills two topics, and then keeps writing to them and to the existing ones.
+func (g *growth) startLoad(seed uint64, existing ...rig.Topic) {
+	t, c := g.t, g.c
+	g.rng, g.ledger = rand.New(rand.NewPCG(seed, 1)), rig.NewLedger()
+	g.topics = []rig.Topic{{Name: "app-wide", Partitions: 36, Replicas: 3}, {Name: "app-more", Partitions: 12, Replicas: 3}}
 	g.must(c.CreateTopics(g.topics...))
 	writer := rig.WriterSpec{Name: "fill", Topics: g.topics, SizeMin: 8 << 10, Window: 256, Compress: kgo.NoCompression()}
 	fill := rig.StartLoad(t, c.Addr(), g.ledger, seed, []rig.WriterSpec{writer})
 	g.must(fill.WaitAcks(5000, growthWait))
 	g.must(fill.Pause(growthWait))
 	fill.Stop()
+	g.topics = append(g.topics, existing...)
 	g.load = rig.StartLoad(t, c.Addr(), g.ledger, seed+1, []rig.WriterSpec{
 		{Name: "small", Topics: g.topics, SizeMin: 16, SizeMax: 200, Window: 64, Pace: 2 * time.Millisecond, Compress: kgo.NoCompression()},
 		{Name: "acks-one", AcksOne: true, Topics: g.topics, SizeMin: 100, Window: 16, Pace: 5 * time.Millisecond,
@@ -80,7 +112,6 @@ func newGrowth(t *testing.T, seed uint64) *growth {
 	})
 	g.load.AllowOldEnds() // A reassignment replaces a running leader, which may hear of that after its successor.
 	t.Cleanup(g.load.Stop)
-	return g
 }
 
 func watchMetadata(t *testing.T, nodes []*cluster.Node) (end func() *cluster.MetadataHistory) {
@@ -132,7 +163,7 @@ func (g *growth) command(args ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	g.throttle(slowMoves)
-	cmd := g.all[2].Place.Tool(ctx, rig.Binary(g.t), append(args, "--yes", "--wait", (2*growthWait).String())...)
+	cmd := g.holdfast(ctx, append(args, "--yes", "--wait", (2*growthWait).String())...)
 	ended := make(chan error, 1)
 	go func() {
 		out, err := cmd.CombinedOutput()
@@ -149,6 +180,7 @@ func (g *growth) command(args ...string) {
 		n := g.c.Node(victim(m))
 		g.t.Logf("%v: killing broker %d while %s moves from %v to %v", args, n.ID, m.Place, m.From, m.To)
 		n.Kill()
+		g.kills++
 		time.Sleep(time.Duration(g.rng.IntN(1500)) * time.Millisecond)
 		g.must(n.Start())
 		g.must(g.c.WaitStands(growthWait))
@@ -158,11 +190,19 @@ func (g *growth) command(args ...string) {
 	g.must(<-ended)
 }
 
+// holdfast returns a command of the cluster's administrator.
+func (g *growth) holdfast(ctx context.Context, args ...string) *exec.Cmd {
+	if g.admin != nil {
+		return g.admin.Command(ctx, args...)
+	}
+	return g.all[2].Place.Tool(ctx, rig.Binary(g.t), args...)
+}
+
 func (g *growth) throttle(rate int) { g.configure(fmt.Sprint("move.bytes.per.second=", rate)) }
 
 // configure changes a setting of the cluster.
 func (g *growth) configure(setting string) {
-	set := g.all[2].Place.Tool(g.t.Context(), rig.Binary(g.t), "cluster", "config", "set", setting)
+	set := g.holdfast(g.t.Context(), "cluster", "config", "set", setting)
 	if out, err := set.CombinedOutput(); err != nil {
 		g.t.Fatalf("%v: %s", err, out)
 	}

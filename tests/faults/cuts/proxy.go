@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"holdfast/internal/protocol/wire"
@@ -35,7 +34,6 @@ type door struct {
 	p              *Proxy
 	broker         int
 	listen, target string
-	delay          atomic.Int64 // of each direction between it and other brokers
 
 	mu       sync.Mutex
 	listener net.Listener // nil: connections are refused
@@ -221,13 +219,12 @@ func (d *door) carry(l net.Listener, near net.Conn) {
 
 // copy carries one direction until an end of it closes.
 func (d *door) copy(to io.Writer, from io.Reader, sender, receiver int, ended <-chan struct{}) {
-	piece, out := make([]byte, 64<<10), delayLine{to: to}
-	defer out.drain()
+	piece := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(piece)
 		if n > 0 {
 			d.p.pass(sender, receiver, ended)
-			if err := out.send(piece[:n], d.p.delay(sender, receiver)); err != nil {
+			if _, err := to.Write(piece[:n]); err != nil {
 				return
 			}
 		}

@@ -3,8 +3,8 @@
 // become slow or hang, or a network link becomes slow. The cluster must demote an affected broker in time, must not
 // demote a healthy broker, and must lose no records.
 //
-// The tests need root, FUSE and loop devices. Only a full run, on a quiet machine, enforces the documented time
-// limits. A small run allows four times as long:
+// The tests need root, FUSE, loop devices and network namespaces. Only a full run, on a quiet machine, enforces the
+// documented time limits. A small run allows four times as long:
 //
 //	HOLDFAST_RIG_FULL=1 go test -count 1 -tags rig -timeout 30m -v -run TestSlowBrokerIsDemoted/link ./tests/faults/disks
 //

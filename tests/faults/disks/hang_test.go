@@ -21,20 +21,20 @@ func TestLeadersDiskHangs(t *testing.T) {
 	t.Parallel()
 	for _, r := range []role{leader, controller} {
 		t.Run(string(r), func(t *testing.T) {
-			s := newStage(t, "the disk of a "+string(r)+" hangs", setting{role: r})
-			defer s.end()
-			s.setSpeed(hanging, s.sick)
-			noticed := time.After(notice)
-			s.newClientsWrite()
-			s.must(s.load.Pause(waitTimeout)) // Existing clients must get their responses too.
-			s.load.Resume()
-			<-noticed
-			s.healthNames("hangs", s.sick)
-			if len(s.said(saysFenced)) == 0 {
-				t.Errorf("nobody says %q", saysFenced)
-			}
-			s.setSpeed(rig.CloudVolume, s.sick)
-			s.healthy()
+			runInProduction(t, "the disk of a "+string(r)+" hangs", r, func(s *stage) {
+				s.setSpeed(hanging, s.sick)
+				noticed := time.After(notice)
+				s.newClientsWrite()
+				s.must(s.load.Pause(waitTimeout)) // Existing clients must get their responses too.
+				s.load.Resume()
+				<-noticed
+				s.healthNames("hangs", s.sick)
+				if len(s.said(saysFenced)) == 0 {
+					t.Errorf("nobody says %q", saysFenced)
+				}
+				s.setSpeed(rig.CloudVolume, s.sick)
+				s.healthy()
+			})
 		})
 	}
 }
@@ -49,18 +49,18 @@ func TestMostVotersDisksHang(t *testing.T) {
 		"only voter": onlyVoter,
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t, "disks hang for 20 s: "+name, setting{role: controller})
-			defer s.end()
-			nodes := whose(s)
-			s.setSpeed(hanging, nodes...)
-			over := time.After(20 * time.Second)
-			time.Sleep(notice)
-			s.healthNames("hangs", nodes...)
-			<-over
-			s.setSpeed(rig.CloudVolume, nodes...)
-			s.newClientsWrite()
-			s.must(s.WaitISR(waitTimeout, steady.Name))
-			s.nobodySaid(saysDemoted)
+			runInProduction(t, "disks hang for 20 s: "+name, controller, func(s *stage) {
+				nodes := whose(s)
+				s.setSpeed(hanging, nodes...)
+				over := time.After(20 * time.Second)
+				time.Sleep(notice)
+				s.healthNames("hangs", nodes...)
+				<-over
+				s.setSpeed(rig.CloudVolume, nodes...)
+				s.newClientsWrite()
+				s.must(s.WaitISR(waitTimeout, steady.Name))
+				s.nobodySaid(saysDemoted)
+			})
 		})
 	}
 }

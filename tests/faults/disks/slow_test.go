@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/journal"
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/production"
 	"holdfast/tests/harness/rig"
 )
 
@@ -72,18 +73,18 @@ func TestLastReleaseReplaysRoundsOfSlowDisks(t *testing.T) {
 
 // This test compares latencies of milliseconds, so it does not run in parallel with others.
 func TestSlowBrokerIsDemoted(t *testing.T) {
-	for _, part := range []string{"disk", "link"} {
+	for part, slowDown := range map[string]func(*stage){"disk": (*stage).slowDown, "link": (*stage).delayLinks} {
 		for _, r := range []role{controller, leader, follower} {
 			t.Run(part+"/"+string(r), func(t *testing.T) {
-				s := newStage(t, fmt.Sprintf("the %s of a %s is slow", part, r), setting{role: r, proxied: part == "link"})
-				defer s.end()
-				usual := s.median(3 * time.Second)
-				s.slowDown()
-				s.must(s.load.Pause(waitTimeout))
-				s.load.Resume()
-				s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.settledMedian(usual*3/2), usual*3/2)
-				s.healthNames("is demoted", s.sick)
-				s.nobodySaid(saysFenced)
+				runInProduction(t, fmt.Sprintf("the %s of a %s is slow", part, r), r, func(s *stage) {
+					usual := s.median(3 * time.Second)
+					slowDown(s)
+					s.must(s.load.Pause(waitTimeout))
+					s.load.Resume()
+					s.judge(fmt.Sprintf("p50 %.2g s before, then", usual.Seconds()), s.settledMedian(usual*3/2), usual*3/2)
+					s.healthNames("is demoted", s.sick)
+					s.nobodySaid(saysFenced)
+				})
 			})
 		}
 	}
@@ -91,7 +92,7 @@ func TestSlowBrokerIsDemoted(t *testing.T) {
 
 // settledMedian measures the median latency up to three times, until the result is at most `target`. On a shared
 // machine, a single sample of a few seconds can be twice as high as the next. A write that still waits for the slow
-// broker takes at least 100 ms in every sample.
+// broker takes at least 200 ms in every sample.
 func (s *stage) settledMedian(target time.Duration) (took time.Duration) {
 	s.t.Helper()
 	for range 3 {
@@ -103,16 +104,26 @@ func (s *stage) settledMedian(target time.Duration) (took time.Duration) {
 	return took
 }
 
-// slowDown delays the chosen broker's network if there is a proxy, and otherwise slows its disk. It returns when
-// the broker is demoted and out of the steady topic's ISRs.
+// slowDown slows the chosen broker's disk, and waits for its demotion.
 func (s *stage) slowDown() {
 	s.t.Helper()
-	began := time.Now()
-	if s.proxy != nil {
-		s.proxy.Delay(int(s.sick.ID), 100*time.Millisecond)
-	} else {
-		s.setSpeed(slow, s.sick)
+	s.setSpeed(slow, s.sick)
+	s.awaitDemotion()
+}
+
+// delayLinks adds 200 ms to the round trips between the chosen broker and the others, and waits for its demotion.
+func (s *stage) delayLinks() {
+	s.t.Helper()
+	for _, other := range s.Others(s.sick.ID) {
+		s.production.Link(s.sick.ID, other.ID).SetRoundTrip(production.BetweenZones + slow.Latency)
 	}
+	s.awaitDemotion()
+}
+
+// awaitDemotion waits until the chosen broker is demoted and out of the steady topic's ISRs.
+func (s *stage) awaitDemotion() {
+	s.t.Helper()
+	began := time.Now()
 	s.must(s.Await(waitTimeout, func(context.Context) error {
 		if len(s.said(saysDemoted, fmt.Sprint("broker=", s.sick.ID))) == 0 {
 			return fmt.Errorf("broker %d is not demoted", s.sick.ID)
@@ -210,12 +221,12 @@ func (a *tally) write(ctx context.Context, broker *kgo.Broker) {
 
 func TestDemotedBrokerRecovers(t *testing.T) {
 	t.Parallel()
-	s := newStage(t, "the disk of a demoted broker recovers", setting{})
-	defer s.end()
-	s.slowDown()
-	s.setSpeed(rig.CloudVolume, s.sick)
-	began := time.Now()
-	s.healthy()
-	s.must(s.WaitISR(waitTimeout, steady.Name, trials.Name))
-	s.judge("in every ISR after", time.Since(began), 90*time.Second)
+	runInProduction(t, "the disk of a demoted broker recovers", leader, func(s *stage) {
+		s.slowDown()
+		s.setSpeed(rig.CloudVolume, s.sick)
+		began := time.Now()
+		s.healthy()
+		s.must(s.WaitISR(waitTimeout, steady.Name, trials.Name))
+		s.judge("in every ISR after", time.Since(began), 90*time.Second)
+	})
 }

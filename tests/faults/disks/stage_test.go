@@ -17,7 +17,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
-	"holdfast/tests/faults/cuts"
+	"holdfast/tests/harness/production"
 	"holdfast/tests/harness/rig"
 )
 
@@ -27,9 +27,9 @@ var (
 	slow    = rig.Speed{Latency: 200 * time.Millisecond, IOPS: rig.CloudVolume.IOPS, Bandwidth: rig.CloudVolume.Bandwidth}
 	hanging = rig.Speed{Hangs: true}
 
-	steady = rig.Topic{Name: "steady", Partitions: 6, Replicas: 3}
+	steady = rig.Topic{Name: "app-steady", Partitions: 6, Replicas: 3}
 	// trials is the topic for the records of new clients, which are not tracked in the ledger.
-	trials = rig.Topic{Name: "trials", Partitions: 3, Replicas: 3}
+	trials = rig.Topic{Name: "app-trials", Partitions: 3, Replicas: 3}
 )
 
 // These are parts of broker log lines. Some tests require them, so that tests that forbid them cannot pass merely
@@ -38,6 +38,8 @@ const saysFenced, saysDemoted = " fenced", "broker demoted"
 
 // waitTimeout limits the waits whose duration the test does not check.
 const waitTimeout = 2 * time.Minute
+
+const volumeMiB = 4096
 
 // role is the role that the faulty broker has before the fault.
 type role string
@@ -49,39 +51,54 @@ const (
 )
 
 type setting struct {
-	role    role // empty means leader
-	proxied bool
-	binary  string
-	set     []string
+	role   role // empty means leader
+	binary string
+	set    []string
 }
 
-// stage is a cluster under load. A test must defer a call of its end method.
+// stage is a cluster under load.
 type stage struct {
 	*cluster.Cluster
-	t       *testing.T
-	sick    *cluster.Node
-	volumes []*rig.Volume
-	proxy   *cuts.Proxy
-	ledger  *rig.Ledger
-	load    *rig.Load
-	topics  []rig.Topic
-	figures []string
+	t          *testing.T
+	sick       *cluster.Node
+	volumes    []*rig.Volume
+	production *production.Cluster // It is nil on loopback.
+	ledger     *rig.Ledger
+	load       *rig.Load
+	topics     []rig.Topic
+	figures    []string
 }
 
+// newStage starts a cluster on loopback. The test must defer a call of its end method.
 func newStage(t *testing.T, what string, o setting) *stage {
 	t.Helper()
-	s, began := &stage{t: t, ledger: rig.NewLedger(), topics: []rig.Topic{steady}}, time.Now()
+	s := &stage{t: t}
 	var roots []string
 	for range 3 {
-		v := rig.NewVolume(t, 4096)
+		v := rig.NewVolume(t, volumeMiB)
 		s.volumes, roots = append(s.volumes, v), append(roots, v.Path())
 	}
-	s.Cluster = cluster.New(t, cluster.Options{Dir: rig.TempDir(t), Roots: roots, Set: o.set, Binary: o.binary})
-	if o.proxied {
-		s.proxy = cuts.Before(t, s.Cluster)
-	}
-	s.must(s.Start())
-	s.cast(o.role)
+	s.Cluster = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Roots: roots, Set: o.set, Binary: o.binary})
+	s.startLoad(what, o.role)
+	return s
+}
+
+// runInProduction calls `test` with a production-shaped cluster, in which the faulty broker has the role r.
+func runInProduction(t *testing.T, what string, r role, test func(*stage)) {
+	o := production.Options{RoundTrip: production.BetweenZones, SimulatesDisks: true, DiskMiB: volumeMiB}
+	production.Run(t, o, func(c *production.Cluster) {
+		s := &stage{Cluster: c.Cluster, t: t, volumes: c.Volumes, production: c}
+		s.startLoad(what, r)
+		defer s.end()
+		test(s)
+	})
+}
+
+// startLoad starts the steady load. Its result is recorded as `what` when the test ends.
+func (s *stage) startLoad(what string, faulty role) {
+	t, began := s.t, time.Now()
+	s.ledger, s.topics = rig.NewLedger(), []rig.Topic{steady}
+	s.cast(faulty)
 	s.setSpeed(rig.CloudVolume, s.Nodes...)
 	s.load = rig.StartLoad(t, s.Addr(), s.ledger, 1, []rig.WriterSpec{
 		{Name: "steady", Topics: s.topics, SizeMin: 1024, Window: 30_000, Rate: 1000, Compress: kgo.NoCompression()}})
@@ -93,7 +110,6 @@ func newStage(t *testing.T, what string, o setting) *stage {
 		rig.Record(t, r)
 	})
 	s.must(s.load.WaitAcks(1000, waitTimeout))
-	return s
 }
 
 // cast chooses the broker that will suffer the fault, and creates topics in which it has the role r.
@@ -127,18 +143,25 @@ func (s *stage) place(topic rig.Topic, replicas func(partition int32) []int32) {
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.Topics = append(request.Topics, t)
-	answer, err := request.RequestWith(s.within(waitTimeout), rig.NewClient(s.t, s.Addr()))
+	answer, err := request.RequestWith(s.within(waitTimeout), s.newAdminClient())
 	s.must(err)
 	s.must(kerr.ErrorForCode(answer.Topics[0].ErrorCode))
 	s.must(s.WaitISR(waitTimeout, topic.Name))
+}
+
+func (s *stage) newAdminClient() *kgo.Client {
+	if s.production != nil {
+		return s.production.Admin.NewClient()
+	}
+	return rig.NewClient(s.t, s.Addr())
 }
 
 // end removes all faults and reads every record back. It must run before the cleanup kills the brokers, which needs
 // working disks.
 func (s *stage) end() {
 	s.setSpeed(rig.Speed{}, s.Nodes...)
-	if s.proxy != nil {
-		s.proxy.Delay(int(s.sick.ID), 0)
+	if s.production != nil {
+		s.production.SetRoundTrip(production.BetweenZones)
 	}
 	s.must(s.Start())
 	s.must(s.load.Pause(waitTimeout))
@@ -231,6 +254,9 @@ func writeOnce(ctx context.Context, addr string) error {
 }
 
 func (s *stage) command(args ...string) (string, error) {
+	if s.production != nil {
+		return s.production.Admin.Try("", args...)
+	}
 	cmd := exec.CommandContext(s.within(2*waitTimeout), rig.Binary(s.t), append(args, "-b", s.Addr())...)
 	cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+s.Nodes[0].Place.Shared)
 	out, err := cmd.CombinedOutput()

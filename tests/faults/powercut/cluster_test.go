@@ -114,8 +114,13 @@ func TestPowerCutOfThreeCatchesPlantedFaults(t *testing.T) {
 	rig.Record(t, out.Result("planted fault "+rig.FaultNoFsync+" on three brokers: caught by the same rig", c.Seed))
 }
 
-// TestPowerCutOfThreeOfApacheKafka is for comparison: three brokers of Apache Kafka as they
-// come, in the same rig. What they lose is no failure of the test.
+// This test and the next two give Holdfast and Apache Kafka the same power cuts. What Kafka loses fails no test.
+func TestPowerCutOfThreeOfHoldfast(t *testing.T) {
+	if report, err := compare(t, rig.Holdfast{}, "Holdfast"); err != nil || !report.OK() {
+		t.Errorf("%v\n%s", err, report)
+	}
+}
+
 func TestPowerCutOfThreeOfApacheKafka(t *testing.T) {
 	cutPowerOfKafka(t, rig.ApacheKafka{}, "in its default mode")
 }
@@ -125,17 +130,24 @@ func TestPowerCutOfThreeOfKafkaWithFsync(t *testing.T) {
 }
 
 func cutPowerOfKafka(t *testing.T, target rig.ApacheKafka, mode string) {
+	if _, err := compare(t, target, "Apache Kafka "+mode); err != nil {
+		t.Logf("the run ended early: %v", err)
+	}
+}
+
+// compare cuts the power of three brokers four times, and records the result. All producers use acks=all, because
+// Kafka does not promise to keep a write with acks=1.
+func compare(t *testing.T, target rig.Target, name string) (history.Report, error) {
 	if !rig.Full() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
 	}
 	t.Parallel()
 	c := clusterCampaign(t, target, "", 3, 4)
+	c.AcksAllOnly = true
 	out, err := c.Run(t)
-	if err != nil {
-		t.Logf("the run ended early: %v", err)
-	}
 	if out.Rounds == 0 || out.Report.Acknowledged == 0 {
 		t.Error("nothing was compared")
 	}
-	rig.Record(t, out.Result("for comparison: three brokers of Apache Kafka "+mode+", power cut of all under load", c.Seed))
+	rig.Record(t, out.Result("for comparison: three brokers of "+name+", power cut of all under load", c.Seed))
+	return out.Report, err
 }

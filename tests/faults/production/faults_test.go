@@ -73,10 +73,7 @@ func TestProductionNetworkFaults(t *testing.T) {
 	runFaults(t, "a broker is isolated or frozen, or a link is cut in one direction or both, under load", 12,
 		fault{"a broker is isolated", func(r *faultRun, victim *cluster.Node) {
 			defer r.RepairLinks()
-			for _, other := range r.Others(victim.ID) {
-				r.CutLink(victim.ID, other.ID)
-				r.CutLink(other.ID, victim.ID)
-			}
+			r.CutOff(victim.ID)
 			r.awaitFailover(victim)
 		}},
 		fault{"a link is cut", func(r *faultRun, victim *cluster.Node) {

@@ -21,7 +21,7 @@ const (
 	// waitTimeout only guards against hangs.
 	waitTimeout = 2 * time.Minute
 	// betweenZones and betweenRegions are round trips.
-	betweenZones   = 4 * time.Millisecond
+	betweenZones   = production.BetweenZones
 	betweenRegions = 30 * time.Millisecond
 )
 

@@ -22,14 +22,19 @@ const waitTimeout = 2 * time.Minute
 // These suit a machine that runs several clusters at once.
 const pollInterval, requestTimeout = 200 * time.Millisecond, 10 * time.Second
 
+// BetweenZones is a round trip between the availability zones of a cloud.
+const BetweenZones = 4 * time.Millisecond
+
 // Options describe a cluster. The zero value is valid.
 type Options struct {
-	Brokers     int           // Brokers is at least 3, which is the default.
-	RoundTrip   time.Duration // RoundTrip is the latency between any two brokers. Clients have none.
-	FileSystems []string      // FileSystems are "ext4" (the default) or "xfs", and are given to the brokers in turn.
-	DiskMiB     int           // DiskMiB is the size of each file system, by default 512.
-	Binary      string        // Binary is what the brokers run at first, by default the one under test.
-	Set         []string      // Set has further broker settings, as key=value.
+	Brokers        int           // Brokers is at least 3, which is the default.
+	Spares         int           // Spares is the number of further brokers, which are set up to join but not started.
+	RoundTrip      time.Duration // RoundTrip is the latency between any two brokers. Clients have none.
+	FileSystems    []string      // FileSystems are "ext4" (the default) or "xfs", and are given to the brokers in turn.
+	SimulatesDisks bool          // SimulatesDisks gives each broker a rig.Volume instead, whose speed the test can set.
+	DiskMiB        int           // DiskMiB is the size of each file system, by default 512.
+	Binary         string        // Binary is what the brokers run at first, by default the one under test.
+	Set            []string      // Set has further broker settings, as key=value.
 	// Sysctls are kernel parameters of the brokers' namespaces, such as net.ipv4.tcp_wmem.
 	Sysctls map[string]string
 }
@@ -40,6 +45,8 @@ type Cluster struct {
 	*cluster.Cluster
 	*Network
 	Admin, App User
+	Spares     []*cluster.Node // A test appends them to Nodes before it starts them.
+	Volumes    []*rig.Volume   // Volumes are the brokers' disks with Options.SimulatesDisks.
 
 	t     *testing.T
 	dir   string
@@ -65,6 +72,9 @@ func Run(t *testing.T, o Options, test func(*Cluster)) {
 	}
 	netns.Require(t)
 	requireFileSystems(t, o.FileSystems)
+	if o.SimulatesDisks {
+		rig.NewVolume(t, 64) // This checks the prerequisites, and downloads what the disk's program needs.
+	}
 	var limit time.Duration
 	if deadline, ok := t.Deadline(); ok {
 		limit = time.Until(deadline) * 99 / 100 // The child times out first, so that its stacks are printed.
@@ -86,18 +96,15 @@ func requireFileSystems(t *testing.T, kinds []string) {
 }
 
 func start(t *testing.T, o Options) *Cluster {
-	c := &Cluster{t: t, dir: rig.TempDir(t), Network: newNetwork(t, o.Brokers)}
+	brokers := o.Brokers + o.Spares
+	c := &Cluster{t: t, dir: rig.TempDir(t), Network: newNetwork(t, brokers)}
 	c.SetRoundTrip(o.RoundTrip)
 	var hosts, roots []string
-	for i := range o.Brokers {
-		fs, err := rig.MountFileSystem(o.FileSystems[i%len(o.FileSystems)], o.DiskMiB)
-		must(t, err)
-		t.Cleanup(func() { must(t, fs.Remove()) })
-		c.disks = append(c.disks, fs)
-		hosts, roots = append(hosts, netns.Address(kafka.BrokerID(i+1))), append(roots, fs.Path())
+	for i := range brokers {
+		hosts, roots = append(hosts, netns.Address(kafka.BrokerID(i+1))), append(roots, c.mountDisk(o))
 	}
 	common := slices.Concat(c.createCredentials(hosts), stores.StartDirectory(t, c.dir).Settings(), evictSoon)
-	c.Cluster = cluster.New(t, cluster.Options{Target: target{network: c.Network}, Brokers: o.Brokers, Dir: c.dir, Hosts: hosts,
+	c.Cluster = cluster.New(t, cluster.Options{Target: target{network: c.Network}, Brokers: brokers, Dir: c.dir, Hosts: hosts,
 		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz(),
 		PollInterval: pollInterval, RequestTimeout: requestTimeout})
 	for _, n := range c.Nodes {
@@ -107,6 +114,10 @@ func start(t *testing.T, o Options) *Cluster {
 		own := []string{fmt.Sprint("broker.rack=rack-", n.ID), "schema.registry.listen=" + RegistryURL(n.ID)}
 		n.Place.Listeners, n.Place.Set = "SASL_SSL://"+n.Place.Addr, slices.Concat(common, own, o.Set)
 		rig.SetLogin(n.Place.Addr, c.App.Franz()...)
+		n.Place.Members = n.Place.Members[:o.Brokers]
+	}
+	c.Nodes, c.Spares = c.Nodes[:o.Brokers], c.Nodes[o.Brokers:]
+	for _, n := range c.Nodes {
 		must(t, n.Launch())
 	}
 	c.createUsers()
@@ -114,6 +125,20 @@ func start(t *testing.T, o Options) *Cluster {
 	must(t, c.WaitVoters(waitTimeout))
 	c.createData()
 	return c
+}
+
+// mountDisk creates the next broker's disk, and returns its mount point.
+func (c *Cluster) mountDisk(o Options) string {
+	if o.SimulatesDisks {
+		v := rig.NewVolume(c.t, o.DiskMiB)
+		c.Volumes = append(c.Volumes, v)
+		return v.Path()
+	}
+	fs, err := rig.MountFileSystem(o.FileSystems[len(c.disks)%len(o.FileSystems)], o.DiskMiB)
+	must(c.t, err)
+	c.t.Cleanup(func() { must(c.t, fs.Remove()) })
+	c.disks = append(c.disks, fs)
+	return fs.Path()
 }
 
 // target is a rig.Target that starts each broker in its namespace, with TLS on the admin listener.

@@ -40,6 +40,16 @@ func (n *Network) Link(a, b kafka.BrokerID) *netns.Link {
 // CutLink drops all packets from one broker to another. Clients still reach both.
 func (n *Network) CutLink(from, to kafka.BrokerID) { n.Link(from, to).Cut(n.Host(from)) }
 
+// CutOff drops all packets between a broker and the other brokers. Clients still reach it.
+func (n *Network) CutOff(id kafka.BrokerID) {
+	for ends := range n.links {
+		if ends[0] == id || ends[1] == id {
+			n.CutLink(ends[0], ends[1])
+			n.CutLink(ends[1], ends[0])
+		}
+	}
+}
+
 // RepairLinks ends all cuts.
 func (n *Network) RepairLinks() {
 	for _, l := range n.links {

@@ -58,12 +58,19 @@ func (u User) writeProperties() {
 			u.Name, u.Password))
 }
 
+// Command returns a holdfast command that logs in as the user.
+func (u User) Command(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, rig.Binary(u.c.t), args...)
+	cmd.Env = append(u.environment(), "HOME="+u.c.dir)
+	return cmd
+}
+
 // Try runs a holdfast command as the user, with `input` as standard input, and returns all that it prints.
 func (u User) Try(input string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(u.c.t.Context(), waitTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, rig.Binary(u.c.t), args...)
-	cmd.Env, cmd.Stdin = append(u.environment(), "HOME="+u.c.dir), strings.NewReader(input)
+	cmd := u.Command(ctx, args...)
+	cmd.Stdin = strings.NewReader(input)
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("holdfast %s, as %s: %w\n%s", strings.Join(args, " "), u.Name, err, out)

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -17,13 +16,14 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/production"
 	"holdfast/tests/harness/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 const (
-	topic      = "gaps"
+	topic      = "app-gaps"
 	partitions = 6 // so that there is a leader that is the controller, and one that is not
 	perSecond  = 1000
 )
@@ -32,34 +32,33 @@ const (
 type row struct {
 	name     string
 	p50, p99 time.Duration
-	links    bool
 	// leads picks the partition's leader by whether it is the controller too.
 	leads func(leaderIsController bool) bool
 	// strike does it to the broker and mend undoes it; the victim is the leader
 	// unless follower is set.
 	follower     bool
-	strike, mend func(*cluster.Cluster, *cluster.Node) error
+	strike, mend func(*production.Cluster, *cluster.Node) error
 }
 
 func rows() []row {
 	any, alone, both := func(bool) bool { return true }, func(both bool) bool { return !both }, func(both bool) bool { return both }
-	hold := func(_ *cluster.Cluster, n *cluster.Node) error { return n.Pause() }
-	release := func(_ *cluster.Cluster, n *cluster.Node) error { n.Resume(); return nil }
-	isolate := func(c *cluster.Cluster, n *cluster.Node) error { return c.Isolate(n.ID) }
-	heal := func(c *cluster.Cluster, _ *cluster.Node) error { return c.Heal() }
-	kill := func(_ *cluster.Cluster, n *cluster.Node) error { n.Kill(); return nil }
-	start := func(c *cluster.Cluster, _ *cluster.Node) error { return c.Start() }
+	hold := func(_ *production.Cluster, n *cluster.Node) error { return n.Pause() }
+	release := func(_ *production.Cluster, n *cluster.Node) error { n.Resume(); return nil }
+	isolate := func(c *production.Cluster, n *cluster.Node) error { c.CutOff(n.ID); return nil }
+	heal := func(c *production.Cluster, _ *cluster.Node) error { c.RepairLinks(); return nil }
+	kill := func(_ *production.Cluster, n *cluster.Node) error { n.Kill(); return nil }
+	start := func(c *production.Cluster, _ *cluster.Node) error { return c.Start() }
 	return []row{
 		{name: "leader killed", p50: 500 * time.Millisecond, p99: 1500 * time.Millisecond, leads: alone, strike: kill, mend: start},
 		{name: "broker that is leader and controller killed", p50: 500 * time.Millisecond, p99: 1500 * time.Millisecond, leads: both,
 			strike: kill, mend: start},
 		{name: "leader paused", p99: 3 * time.Second, leads: alone, strike: hold, mend: release},
 		{name: "broker that is leader and controller paused", p99: 3 * time.Second, leads: both, strike: hold, mend: release},
-		{name: "leader cut off", p99: 3 * time.Second, leads: alone, links: true, strike: isolate, mend: heal},
-		{name: "broker that is leader and controller cut off", p99: 3 * time.Second, leads: both, links: true, strike: isolate, mend: heal},
+		{name: "leader cut off", p99: 3 * time.Second, leads: alone, strike: isolate, mend: heal},
+		{name: "broker that is leader and controller cut off", p99: 3 * time.Second, leads: both, strike: isolate, mend: heal},
 		{name: "follower killed", p99: 500 * time.Millisecond, leads: any, follower: true, strike: kill, mend: start},
 		{name: "leader stopped with SIGTERM", p99: 100 * time.Millisecond, leads: any,
-			strike: func(_ *cluster.Cluster, n *cluster.Node) error { return n.Stop(30 * time.Second) }, mend: start},
+			strike: func(_ *production.Cluster, n *cluster.Node) error { return n.Stop(30 * time.Second) }, mend: start},
 	}
 }
 
@@ -68,14 +67,15 @@ func TestGaps(t *testing.T) {
 	for _, r := range rows() {
 		t.Run(r.name, func(t *testing.T) {
 			t.Parallel() // a thousand records a second are little work
-			measure(t, r, rig.Rounds(t, 3, 30))
+			production.Run(t, production.Options{RoundTrip: production.BetweenZones}, func(c *production.Cluster) {
+				measure(t, c, r, rig.Rounds(t, 3, 30))
+			})
 		})
 	}
 }
 
-func measure(t *testing.T, r row, rounds int) {
+func measure(t *testing.T, c *production.Cluster, r row, rounds int) {
 	began := time.Now()
-	c := cluster.Run(t, cluster.Options{Dir: filepath.Join(rig.TempDir(t), "c"), Links: r.links})
 	if err := c.CreateTopics(rig.Topic{Name: topic, Partitions: partitions, Replicas: 3}); err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func allowed(bound time.Duration) time.Duration {
 }
 
 // once is one accident: everything in sync, a writer, the strike, writes again.
-func once(c *cluster.Cluster, r row) (time.Duration, *writer, error) {
+func once(c *production.Cluster, r row) (time.Duration, *writer, error) {
 	w := &writer{}
 	if err := c.WaitISR(60*time.Second, topic); err != nil {
 		return 0, w, err
@@ -159,7 +159,7 @@ func once(c *cluster.Cluster, r row) (time.Duration, *writer, error) {
 
 // awaitLeader notes when the other brokers name another leader: how much of the gap
 // is the cluster's, and how much the client's.
-func (w *writer) awaitLeader(c *cluster.Cluster, p cluster.Partition, struck time.Time) error {
+func (w *writer) awaitLeader(c *production.Cluster, p cluster.Partition, struck time.Time) error {
 	tp := kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(p.Index)}
 	err := c.WaitLeader(40*time.Second, tp, p.Leader, c.Others(p.Leader)[0])
 	w.elected = time.Since(struck)
@@ -168,7 +168,7 @@ func (w *writer) awaitLeader(c *cluster.Cluster, p cluster.Partition, struck tim
 
 // pick finds a partition whose leader fits the row. Leaders move back to where they
 // were by themselves, so that it may take a while; a topic is made anew until then.
-func pick(c *cluster.Cluster, r row) (found cluster.Partition, err error) {
+func pick(c *production.Cluster, r row) (found cluster.Partition, err error) {
 	err = c.Await(30*time.Second, func(ctx context.Context) error {
 		boss, err := c.Controller(ctx)
 		if err != nil {
