@@ -112,7 +112,8 @@ var promises = []promise{
 	},
 	{
 		name: "slow-disk", minutes: 5, alone: true,
-		claim: "A broker whose disk or network takes 200 ms, [over ten times as long as the others'](../guide/disks.md#a-demoted-broker), " +
+		claim: "A broker whose disk or network takes 200 ms, " +
+			"[over ten times as long as the others'](../guide/disks.md#a-demoted-broker), " +
 			"is demoted within 15 s. The median latency then returns to at most 1.5 times its usual value. The broker is in sync " +
 			"again within 90 s of its disk's recovery.",
 		parts: []part{{suite: "disks", tests: "TestSlowBrokerIsDemoted TestDemotedBrokerRecovers", rounds: 1, cases: 7,
