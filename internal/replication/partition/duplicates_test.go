@@ -133,11 +133,7 @@ func TestRepeated_TheFirstCopyWasEvicted(t *testing.T) {
 	a.produce("y")
 	a.flush()
 	a.trim(1)
-	b := record.NewBuilder(record.Options{})
-	b.Append(1000, nil, []byte("x"))
-	uploaded, err := b.Build(nil)
-	c.must(err)
-	a.SetEvicted(partition.Tier{Exists: true, Evictable: 1}, &fakeEvicted{result: partition.EvictedResult{Batches: uploaded, End: 1}})
+	a.SetEvicted(partition.Tier{Exists: true, Evictable: 1}, c.storeWith(0, "x"))
 	a.send(sent{who: "User:app", value: "other"}).want(kafka.ErrUnknownProducerID)
 	a.send(sent{who: "User:app", value: "x"}).want(kafka.ErrNone)
 }

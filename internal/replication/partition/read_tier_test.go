@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/log"
@@ -32,6 +33,16 @@ func (f *fakeEvicted) FindTime(context.Context, kafka.TopicIDPartition, kafka.Ti
 }
 
 func (*fakeEvicted) UploadedEnd(kafka.TopicIDPartition) kafka.Offset { return 4 }
+
+// storeWith returns a store that answers every read with one record.
+func (c *cluster) storeWith(offset kafka.Offset, value string) *fakeEvicted {
+	b := record.NewBuilder(record.Options{})
+	b.Append(1000, nil, []byte(value))
+	batch, err := b.Build(nil)
+	c.must(err)
+	record.SetBase(batch, offset, kafka.NoLeaderEpoch)
+	return &fakeEvicted{result: partition.EvictedResult{Batches: batch, Base: offset, End: offset + 1}}
+}
 
 // withEvicted returns a cluster with four records, of which the first is deleted and those below localStart are evicted.
 // The follower has not learned yet that the partition is tiered.

@@ -126,6 +126,7 @@ func TestEvict_ANewFollowerRecognisesARetryOfAnEvictedBatch(t *testing.T) {
 	c.catchUp(joiner)
 	joiner.wantHolds("d@1")
 	c.elect(joiner, joiner)
+	joiner.SetEvicted(c.tier, c.storeWith(1, "b"))
 	for _, id := range []kafka.ProducerID{1, 3} {
 		w := joiner.produceAs(&record.Producer{ID: id}, string(rune('a'+id)))
 		if w.Code != kafka.ErrNone || w.Receipt.Base != kafka.Offset(id) {
