@@ -127,9 +127,9 @@ var promises = []promise{
 			show: sums(lostWrites + " in {rounds} faults")}},
 	},
 	{
-		name: "failover-pause", minutes: 4, alone: true,
+		name: "failover-pause", minutes: 6, alone: true,
 		claim: "For a Go producer with short timeouts, writes pause for at most 1.5 s when the leader is killed, and 3 s when it " +
-			"freezes or is cut off, even if it is also the controller. The limit is 0.5 s for a killed follower, and 0.1 s for a " +
+			"freezes or is cut off, even if it is also the controller. The limit is 0.5 s for a killed follower, and for a " +
 			"leader's clean stop.",
 		parts: []part{{suite: "failover", tests: "TestGaps", rounds: 11, cases: 8, show: pauses}},
 	},

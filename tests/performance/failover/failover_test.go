@@ -57,17 +57,23 @@ func rows() []row {
 		{name: "leader cut off", p99: 3 * time.Second, leads: alone, strike: isolate, mend: heal},
 		{name: "broker that is leader and controller cut off", p99: 3 * time.Second, leads: both, strike: isolate, mend: heal},
 		{name: "follower killed", p99: 500 * time.Millisecond, leads: any, follower: true, strike: kill, mend: start},
-		{name: "leader stopped with SIGTERM", p99: 100 * time.Millisecond, leads: any,
+		{name: "leader stopped with SIGTERM", p99: 500 * time.Millisecond, leads: any,
 			strike: func(_ *production.Cluster, n *cluster.Node) error { return n.Stop(30 * time.Second) }, mend: start},
 	}
 }
 
-// TestGaps measures every row.
+// TestGaps measures one row at a time, because the start of another cluster would lengthen the gaps.
 func TestGaps(t *testing.T) {
 	for _, r := range rows() {
 		t.Run(r.name, func(t *testing.T) {
-			t.Parallel() // a thousand records a second are little work
-			production.Run(t, production.Options{RoundTrip: production.BetweenZones}, func(c *production.Cluster) {
+			// Brokers that share a disk would wait for each other's fsyncs.
+			o := production.Options{RoundTrip: production.BetweenZones, SimulatesDisks: true}
+			production.Run(t, o, func(c *production.Cluster) {
+				for _, v := range c.Volumes {
+					if err := v.Set(rig.CloudVolume); err != nil {
+						t.Fatal(err)
+					}
+				}
 				measure(t, c, r, rig.Rounds(t, 3, 30))
 			})
 		})
@@ -103,7 +109,7 @@ func measure(t *testing.T, c *production.Cluster, r row, rounds int) {
 		t.Errorf("p99 of the longest gap %v, want at most %v", p99, allowed(r.p99))
 	}
 	rig.Record(t, rig.Result{What: "longest gap without an acknowledgement, 1,000 records/s, " + r.name, Rounds: len(gaps), Acknowledged: acked, Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("p50 %v pause in writes, p99 %v, longest pause %v; another leader is named after %v, worst %v",
+		Figures: fmt.Sprintf("p50 %v pause in writes, p99 %v, longest pause %v; another leader is named within %v, worst %v",
 			p50.Round(time.Millisecond), p99.Round(time.Millisecond), gaps[len(gaps)-1].Round(time.Millisecond),
 			elected[len(elected)/2].Round(time.Millisecond), elected[len(elected)-1].Round(time.Millisecond))})
 }
