@@ -148,6 +148,8 @@ func (m *committer) send(ctx context.Context, request func() error) error {
 }
 
 // commit commits the offset n for the group whose turn it is, after checking that the group's last commit is still there.
+//
+// The offsets are for a topic without writes. After a log was truncated, brokers may lower an offset that is beyond its end.
 func (m *committer) commit(ctx context.Context, n int64) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
@@ -161,12 +163,12 @@ func (m *committer) commit(ctx context.Context, n int64) error {
 		if err != nil {
 			return err
 		}
-		if got, ok := fetched.Lookup(events.Name, 0); !ok || got.At != last {
+		if got, ok := fetched.Lookup(production.Orders.Name, 0); !ok || got.At != last {
 			return fmt.Errorf("group %s has %+v, although offset %d was acknowledged", group, got, last)
 		}
 	}
 	var offsets kadm.Offsets
-	offsets.AddOffset(events.Name, 0, n, -1)
+	offsets.AddOffset(production.Orders.Name, 0, n, -1)
 	return m.send(ctx, func() error { return m.admin.CommitAllOffsets(ctx, group, offsets) })
 }
 
