@@ -34,6 +34,8 @@ type Campaign struct {
 	OldEnds bool
 	// AcksAllOnly leaves out the producer with acks=1.
 	AcksAllOnly bool
+	// MayRefuse lets the campaign go on after writes have failed.
+	MayRefuse bool
 	// AuditEvery is how many rounds go by between two complete reads; 0: one. What
 	// the writers and the tail readers saw is judged in every case.
 	AuditEvery int
@@ -233,7 +235,7 @@ func (e *era) judge(tb testing.TB) error {
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, e.cluster.Tails(3000))
 	}
-	if c := e.load.Complaints(); len(c) > 0 {
+	if c := e.load.Complaints(); len(c) > 0 && !e.MayRefuse {
 		return fmt.Errorf("%d writes refused for good, such as: %s", len(c), c[0])
 	}
 	return nil

@@ -144,6 +144,7 @@ func compare(t *testing.T, target rig.Target, name string) (history.Report, erro
 	t.Parallel()
 	c := clusterCampaign(t, target, "", 3, 4)
 	c.AcksAllOnly = true
+	_, c.MayRefuse = target.(rig.ApacheKafka) // It can answer UNKNOWN_SERVER_ERROR while its disk loses power.
 	out, err := c.Run(t)
 	if out.Rounds == 0 || out.Report.Acknowledged == 0 {
 		t.Error("nothing was compared")
