@@ -135,7 +135,8 @@ func TestConcurrentResultsAllowAReleaseUntilTheProductChanges(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	for _, name := range []string{"README.md", "internal/a/a_test.go", "internal/a/testdata/b", "internal/a/page.html"} {
+	for _, name := range []string{"README.md", "internal/a/a_test.go", "internal/a/testdata/b", "internal/sim/a.go",
+		"internal/a/page.html"} {
 		must(t, s.write(name, "changed"))
 		must(t, s.update(func(results) {}))
 		all, err := s.load()

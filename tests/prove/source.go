@@ -42,10 +42,11 @@ func (s source) commitText() string {
 	return s.Commit
 }
 
-// productHash identifies the product code in the working tree: go.mod, and cmd and internal without their tests.
+// productHash identifies the product code in the working tree: go.mod, and cmd and internal without their tests. The
+// simulator counts as a test, because no broker and no promise runs it.
 func productHash(root string) (string, error) {
 	list, err := git(root, "ls-files", "-z", "--cached", "--others", "--exclude-standard", "--",
-		"cmd", "internal", "go.mod", ":!*_test.go", ":!*/testdata/*")
+		"cmd", "internal", "go.mod", ":!*_test.go", ":!*/testdata/*", ":!internal/sim")
 	if err != nil {
 		return "", err
 	}
