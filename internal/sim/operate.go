@@ -130,7 +130,7 @@ func (w *World) drawFile(limit int) *config.Broker {
 			values[retentionKey] = fmt.Sprint(limit)
 			lines = append(lines, config.Setting{Key: retentionKey, Value: values[retentionKey]})
 		}
-		if file, _, err := config.Load(config.Sources{File: lines}); err == nil {
+		if file, _, err := config.Load(config.Sources{File: lines}); err == nil && w.allowsShareSettings(file) {
 			w.check.retention.registerFile(file, values)
 			return file
 		}

@@ -67,6 +67,12 @@ func newShareFeature(w *World) *shareFeature {
 	return x
 }
 
+// allowsShareSettings reports whether a controller with this configuration accepts every delivery limit that
+// newShareFeature can choose.
+func (w *World) allowsShareSettings(file *config.Broker) bool {
+	return !w.plan.has(shareGroup) || file.ShareGroups.DeliveryLimit.Min <= 2
+}
+
 // setUp creates the share group's settings and dead letter topic, and then calls `next`. This order ensures that
 // any broker that knows the group coordinator also knows the settings and the topic.
 func (x *shareFeature) setUp(next func()) {
