@@ -102,6 +102,10 @@ func (w *World) alterSetting() {
 		resource, level = meta.BrokerResource(n.id), operator.Dynamic
 	}
 	s := menus()[level].Draw(w.r)
+	// Simulated brokers cannot delete the records of a tiered topic. Without an archive, the controller refuses tiering.
+	if s.Key == config.RemoteStorageKey && w.plan.has(archived) {
+		return
+	}
 	change := controller.ConfigChange{Key: s.Key, Op: controller.ConfigSet, Value: &s.Value}
 	if _, set := w.check.newest.Config(resource)[s.Key]; set && w.chance(2) {
 		change.Op, change.Value, s.Value = controller.ConfigDelete, nil, "(removed)"
