@@ -343,8 +343,14 @@ func TestDoctor_ConnectNamesAnAuthorityThatOnlyTheClientHas(t *testing.T) {
 // The user may be created meanwhile, so the command goes on waiting.
 func TestHealthWait_SaysThatTheLoginIsRefused(t *testing.T) {
 	t.Parallel()
-	r := hf(t, "", "cluster", "health", "--wait", "1s", "-b", fakeSecured(t, nil, nil), "-X", "security.protocol=SASL_PLAINTEXT",
-		"-X", "sasl.mechanism=PLAIN", "-X", "sasl.username=alice", "-X", "sasl.password=wrong").want(t, 1)
+	var r result
+	for _, wait := range []string{"1s", "20s"} { // On a busy machine, the short wait can end before the first attempt.
+		r = hf(t, "", "cluster", "health", "--wait", wait, "-b", fakeSecured(t, nil, nil), "-X", "security.protocol=SASL_PLAINTEXT",
+			"-X", "sasl.mechanism=PLAIN", "-X", "sasl.username=alice", "-X", "sasl.password=wrong").want(t, 1)
+		if strings.Contains(r.err, "trying again") {
+			break
+		}
+	}
 	if notice, rest, _ := strings.Cut(r.err, "trying again"); !strings.Contains(notice, "alice") || rest == "" ||
 		strings.Contains(rest, "trying again") {
 		t.Errorf("want the cause once, before the wait:\n%s", r.err)

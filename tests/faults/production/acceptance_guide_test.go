@@ -28,7 +28,7 @@ const acceptancePage = "acceptance.md"
 // The test runs the commands of docs/guide/acceptance.md, and compares their output with the page. These brokers have
 // no systemd, so the test kills and starts them itself.
 func TestAcceptanceGuideGivesItsResults(t *testing.T) {
-	production.Run(t, production.Options{RoundTrip: betweenZones, DiskMiB: 1536}, func(c *production.Cluster) {
+	production.Run(t, production.Options{RoundTrip: production.BetweenZones, DiskMiB: 1536}, func(c *production.Cluster) {
 		g, began := acceptanceGuide{t, c, rig.TempDir(t), kadm.NewClient(c.Admin.NewClient())}, time.Now()
 		must(t, os.Symlink(rig.Binary(t), filepath.Join(g.dir, "holdfast")))
 		must(t, os.Symlink(c.Authority(), filepath.Join(g.dir, "ca.pem")))

@@ -44,7 +44,7 @@ type faultRun struct {
 // victim of each fault, and repeats all that until it has injected at least `rounds` faults.
 func runFaults(t *testing.T, what string, rounds int, faults ...fault) {
 	// With the default of slow.broker.ms, a busy test machine would get brokers demoted for minutes.
-	o := production.Options{RoundTrip: betweenZones, FileSystems: []string{"ext4", "xfs"}, Set: []string{"slow.broker.ms=5000"}}
+	o := production.Options{RoundTrip: production.BetweenZones, FileSystems: []string{"ext4", "xfs"}, Set: []string{"slow.broker.ms=5000"}}
 	production.Run(t, o, func(c *production.Cluster) {
 		began, seed, injected := time.Now(), rig.Seed(t), 0
 		r := &faultRun{Cluster: c, t: t, rng: rand.New(rand.NewPCG(seed, 0)), ledger: rig.NewLedger()}

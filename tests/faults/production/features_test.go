@@ -26,7 +26,7 @@ import (
 func TestProductionFeaturesAreOn(t *testing.T) {
 	keep, err := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_RIG_KEEP"), "0"))
 	must(t, err)
-	roundTrip, err := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_RIG_ROUND_TRIP"), betweenZones.String()))
+	roundTrip, err := time.ParseDuration(cmp.Or(os.Getenv("HOLDFAST_RIG_ROUND_TRIP"), production.BetweenZones.String()))
 	must(t, err)
 	o := production.Options{DiskMiB: 256}
 	if keep > 0 {

@@ -19,7 +19,7 @@ import (
 func TestProducersOutliveLeaders(t *testing.T) {
 	java := &producer{name: "Java", cmd: rig.KafkaTool(t.Context(), t, "testdata/Produce.java")}
 	librdkafka := &producer{name: "librdkafka", cmd: schemas.Python(t.Context(), t, "testdata/produce.py")}
-	o := production.Options{RoundTrip: betweenZones, FileSystems: []string{"ext4", "xfs"}, DiskMiB: sizetest.Pick(512, 1536)}
+	o := production.Options{RoundTrip: production.BetweenZones, FileSystems: []string{"ext4", "xfs"}, DiskMiB: sizetest.Pick(512, 1536)}
 	production.Run(t, o, func(c *production.Cluster) {
 		seed, ledger, topics := rig.Seed(t), rig.NewLedger(), []rig.Topic{events, production.Tiered}
 		must(t, c.CreateTopics(events))

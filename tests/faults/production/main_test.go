@@ -20,8 +20,7 @@ func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 const (
 	// waitTimeout only guards against hangs.
 	waitTimeout = 2 * time.Minute
-	// betweenZones and betweenRegions are round trips.
-	betweenZones   = production.BetweenZones
+	// betweenRegions is a round trip.
 	betweenRegions = 30 * time.Millisecond
 )
 

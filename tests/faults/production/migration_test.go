@@ -27,7 +27,7 @@ func TestProductionMigration(t *testing.T) {
 	const link, group = "old", "app-reports"
 	source := sites.Kafka{Release: sites.Kafka44}
 	source.Release.Classpath(t)
-	o := production.Options{RoundTrip: betweenZones, Set: append(sites.Link(link, kafkaAddr), fewCoordinators...)}
+	o := production.Options{RoundTrip: production.BetweenZones, Set: append(sites.Link(link, kafkaAddr), fewCoordinators...)}
 	production.Run(t, o, func(c *production.Cluster) {
 		began, names := time.Now(), []string{events.Name, payments.Name}
 		result := rig.Result{What: "topics and groups migrate while brokers are killed", Seed: rig.Seed(t), Rounds: rig.Rounds(t, 1, 6)}

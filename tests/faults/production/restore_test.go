@@ -25,7 +25,7 @@ import (
 // All brokers are killed under load and lose their data. A new cluster restores what was committed before the last
 // complete restore point began, and takes over the backups. The next round destroys that cluster in turn.
 func TestProductionRestore(t *testing.T) {
-	production.Run(t, production.Options{RoundTrip: betweenZones, Set: fewCoordinators}, func(c *production.Cluster) {
+	production.Run(t, production.Options{RoundTrip: production.BetweenZones, Set: fewCoordinators}, func(c *production.Cluster) {
 		began, forbidden := time.Now(), rig.Topic{Name: "salaries", Partitions: 1, Replicas: 3}
 		result := rig.Result{What: "every disk is wiped, and the cluster restored", Seed: rig.Seed(t), Rounds: rig.Rounds(t, 1, 4)}
 		rng := rand.New(rand.NewPCG(result.Seed, 0))

@@ -24,7 +24,7 @@ const storeOutage = 10 * time.Second
 // unavailable, while all brokers are killed and a consumer begins at offset 0. The final read comes only from the store.
 func TestProductionTiering(t *testing.T) {
 	store := stores.StartDirectory(t, rig.TempDir(t))
-	production.Run(t, production.Options{RoundTrip: betweenZones, Set: store.Settings()}, func(c *production.Cluster) {
+	production.Run(t, production.Options{RoundTrip: production.BetweenZones, Set: store.Settings()}, func(c *production.Cluster) {
 		began, seed, rounds, ledger := time.Now(), rig.Seed(t), rig.Rounds(t, 1, 3), rig.NewLedger()
 		topic, topics := production.Tiered.Name, []rig.Topic{production.Tiered}
 		load := rig.StartLoad(t, c.Addr(), ledger, seed, []rig.WriterSpec{

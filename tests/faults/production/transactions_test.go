@@ -29,7 +29,7 @@ var fewCoordinators = []string{"offsets.topic.num.partitions=6", "transaction.st
 // Transactional copiers copy each record exactly once. In each round they crash, which closes their connections and leaves
 // their transactions open. Then one broker is killed, or all three in every fourth round.
 func TestProductionTransactions(t *testing.T) {
-	production.Run(t, production.Options{RoundTrip: betweenZones, Set: fewCoordinators}, func(c *production.Cluster) {
+	production.Run(t, production.Options{RoundTrip: production.BetweenZones, Set: fewCoordinators}, func(c *production.Cluster) {
 		began, seed, rounds := time.Now(), rig.Seed(t), rig.Rounds(t, 2, 12)
 		p, outputs := newPipeline(t, c, seed), kgo.ConsumeTopics(copier.Outputs...)
 		live, crash := startCollector(t, c.Addr(), outputs, readCommitted), p.start()

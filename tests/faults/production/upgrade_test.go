@@ -30,7 +30,8 @@ var table = rig.Topic{Name: "app-table", Partitions: 3, Replicas: 3, Configs: ma
 // After each restart every broker leads partitions, so each version replicates from the other.
 func TestUpgradeInProduction(t *testing.T) {
 	released := rig.BinaryOf(t, rig.TieringRelease)
-	o := production.Options{RoundTrip: betweenZones, Binary: released, DiskMiB: 1024, Set: []string{"log.cleaner.backoff.ms=1000"}}
+	o := production.Options{RoundTrip: production.BetweenZones, Binary: released, DiskMiB: 1024,
+		Set: []string{"log.cleaner.backoff.ms=1000"}}
 	production.Run(t, o, func(c *production.Cluster) {
 		began, seed, ledger, topics := time.Now(), rig.Seed(t), rig.NewLedger(), []rig.Topic{events, production.Tiered}
 		must(t, c.CreateTopics(events, table))
