@@ -40,6 +40,9 @@ func (a *app) prepare(ctx context.Context, adm *kadm.Client, name string) (kadm.
 	if idle := withoutLeader(m.Brokers, topic); len(idle) > 0 {
 		a.Talk("warning: %s not the leader of any partition of the topic, and so hardly tested", display.AreText(idle))
 	}
+	if behind := outOfSync(m.Brokers, topic); len(behind) > 0 {
+		a.Talk("warning: %s down or out of sync, so stopping another broker may stop the writes", display.AreText(behind))
+	}
 	if topic.Partitions.NumReplicas() == 1 && len(m.Brokers) > 1 {
 		a.Talk("warning: each partition has a single replica, so replication is not tested; -r 3 gives a new topic three")
 	}
@@ -175,6 +178,20 @@ func withoutLeader(brokers kadm.BrokerDetails, topic kadm.TopicDetail) []int32 {
 		ids = slices.DeleteFunc(ids, func(id int32) bool { return id == p.Leader })
 	}
 	return ids
+}
+
+// outOfSync returns the brokers with a replica of the topic that are down or not in its ISR.
+func outOfSync(brokers kadm.BrokerDetails, topic kadm.TopicDetail) (ids []int32) {
+	live := brokers.NodeIDs()
+	for _, p := range topic.Partitions {
+		for _, id := range p.Replicas {
+			if !slices.Contains(live, id) || !slices.Contains(p.ISR, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // assignments returns the replicas of one additional partition for each broker that leads none. The followers are

@@ -213,3 +213,14 @@ func TestALossHasItsStatusWhenNobodyReadsTheOutput(t *testing.T) {
 		t.Errorf("status %d", got)
 	}
 }
+
+func TestOutOfSync_NamesBrokersThatAreDownOrBehind(t *testing.T) {
+	topic := kadm.TopicDetail{Partitions: kadm.PartitionDetails{
+		0: {Replicas: []int32{1, 4, 3}, ISR: []int32{1, 4}},
+		1: {Replicas: []int32{2, 3, 1}, ISR: []int32{1, 2}},
+	}}
+	got := outOfSync(kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}}, topic)
+	if want := []int32{3, 4}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got brokers %v, want %v", got, want)
+	}
+}
