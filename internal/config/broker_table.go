@@ -132,7 +132,7 @@ var brokerTable = []Key{
 		Doc: "How long a producer error is kept after it last occurred, unless an operator accepts it."},
 	{Name: TelemetryKey, Type: Bool, Default: "true", Importance: Low,
 		Doc: "Whether Java's producers are asked once a minute how many of their records have failed (KIP-714)."},
-	{Name: "producer.state.max.bytes", Type: Long, Default: "134217728", Rule: atLeast(1024), Importance: Low,
+	{Name: "producer.state.max.bytes", Type: Long, Default: "167772160", Rule: atLeast(1024), Importance: Low,
 		Doc: "The memory in which all partitions of a broker remember producers. Near it, producers that have been silent for 15 minutes " +
 			"are forgotten. Above it, new producers wait for their ids."},
 	{Name: "scrub.bytes.per.second", Type: Long, Default: "8388608", Rule: atLeast(0), Importance: Low, Dynamic: true,

@@ -289,6 +289,8 @@ func (p *producer) pump() {
 type produced struct {
 	code    kafka.ErrorCode
 	receipt partition.Receipt
+	// removedEnd is set with UNKNOWN_PRODUCER_ID. Below it, the leader may have deleted or compacted records.
+	removedEnd kafka.Offset
 }
 
 func (p *producer) send(b *batch) {
@@ -323,6 +325,9 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 	if ok && a.code == kafka.ErrNone {
 		w.check.acked(p, b, to, a.receipt)
 		p.l.lastAck = w.now
+	}
+	// A leader may refuse a retry that it cannot compare. The batch is committed, so the producer goes on with the next.
+	if ok && (a.code == kafka.ErrNone || w.check.isCommittedBelow(p, b, a.removedEnd)) {
 		b.done = true
 		for len(p.window) > 0 && p.window[0].done {
 			p.window = p.window[1:]
@@ -360,7 +365,7 @@ func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendReques
 			}
 			code = kafka.ErrNone
 		}
-		reply(produced{code, result.Receipt})
+		reply(produced{code: code, receipt: result.Receipt})
 	}
 	waiter := purgatory.New(1, func() { n.after(0, end) })
 	request.Asked, request.Wait, request.Waiter = -1, partition.WaitISR, waiter
@@ -371,8 +376,12 @@ func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendReques
 	if n.w.o.Trace != nil {
 		n.w.note("%s appends: code %d, %+v", r, result.Code, result.Receipt)
 	}
+	if result.Code == kafka.ErrUnknownProducerID {
+		reply(produced{code: result.Code, removedEnd: max(r.l.Start(), r.l.CompactionState().SupersedeEnd, r.l.CompactionState().Reaped)})
+		return
+	}
 	if result.Code != kafka.ErrNone || !result.Waiting {
-		reply(produced{result.Code, result.Receipt})
+		reply(produced{code: result.Code, receipt: result.Receipt})
 		return
 	}
 	n.after(produceLimit, func() { waiter.Finish() })

@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"bytes"
 	"errors"
 
 	"holdfast/internal/config"
@@ -18,7 +19,8 @@ const (
 	notCompared duplicateMatch = iota
 	alike
 	different     // The records differ: another client guessed the producer id, or the producer reused its sequence numbers.
-	gone          // The stored batch was deleted, declared lost, or lost records to compaction.
+	gone          // The stored batch was deleted or lost records to compaction, and no checksum confirms the retry.
+	declaredLost  // An operator has given up the stored batch.
 	unreadable    // The stored batch is corrupt, and may yet be repaired.
 	notDownloaded // The stored batch is evicted, and the store has failed or has not answered in time.
 )
@@ -29,6 +31,8 @@ const (
 type storedDuplicate struct {
 	epoch      kafka.LeaderEpoch
 	base, last kafka.Offset
+	checksum   producer.Checksum
+	appendTime kafka.Timestamp
 	match      duplicateMatch
 }
 
@@ -36,6 +40,9 @@ type storedDuplicate struct {
 // disk or the store may be slow, and both batches may need decompression.
 func (p *Partition) compareDuplicate(t storedDuplicate, r *AppendRequest, rules record.Rules) duplicateMatch {
 	stored, err := p.readBatch(t)
+	if h, err := record.ParseHeader(stored); err == nil && h.IsGap() {
+		return declaredLost
+	}
 	if errors.Is(err, log.ErrOffsetOutOfRange) || err == nil && !hasSameSequences(stored, r.Records) {
 		return p.compareEvicted(t, r, rules)
 	}
@@ -53,7 +60,7 @@ func (p *Partition) compareDuplicate(t storedDuplicate, r *AppendRequest, rules 
 // so that the client's next attempt finds the batch in the cache.
 func (p *Partition) compareEvicted(t storedDuplicate, r *AppendRequest, rules record.Rules) duplicateMatch {
 	if o := p.snapshot(); t.base < o.LogStart || t.base >= o.LocalStart {
-		return gone
+		return compareChecksum(t, r.Records, rules)
 	}
 	expired := make(chan struct{})
 	timer := p.clock.AfterFunc(r.StoreDeadline.Sub(p.clock.Now()), func() { close(expired) })
@@ -63,10 +70,25 @@ func (p *Partition) compareEvicted(t storedDuplicate, r *AppendRequest, rules re
 		return notDownloaded
 	}
 	// Batches in the store have no producer id, so their offsets identify them.
-	if h, err := record.ParseHeader(stored); err != nil || h.BaseOffset != t.base || h.BaseOffset+kafka.Offset(h.Count) != t.last+1 {
+	switch h, err := record.ParseHeader(stored); {
+	case h.IsGap():
+		return declaredLost
+	case err != nil, h.BaseOffset != t.base, h.BaseOffset+kafka.Offset(h.Count) != t.last+1:
 		return gone
 	}
 	return matchOf(record.SameRecords(stored, r.Records, rules))
+}
+
+// compareChecksum is compareDuplicate for a batch whose records were deleted or compacted.
+func compareChecksum(t storedDuplicate, sent []byte, rules record.Rules) duplicateMatch {
+	if rules.LogAppendTime { // The checksum covers the time of the first append.
+		sent = bytes.Clone(sent)
+		record.SetLogAppendTime(sent, t.appendTime)
+	}
+	if t.checksum.Matches(sent) {
+		return alike
+	}
+	return gone
 }
 
 // matchOf converts the result of record.SameRecords.
@@ -113,17 +135,22 @@ func hasSameSequences(stored, sent []byte) bool {
 func (p *Partition) duplicateLocked(r AppendRequest, c *config.Topic, h record.Header, v producer.Verdict) AppendResult {
 	producers, epoch := p.producersLocked(), p.mu.lead.Epoch()
 	if r.twin.match == notCompared || r.twin.epoch != epoch || r.twin.base != v.Base {
-		return AppendResult{compare: &storedDuplicate{epoch: epoch, base: v.Base, last: v.Last}}
+		return AppendResult{compare: &storedDuplicate{epoch: epoch, base: v.Base, last: v.Last,
+			checksum: producers.ChecksumOf(h), appendTime: v.AppendTime}}
 	}
-	known := ownerKnown(producers, h, r.Owner)
-	switch {
-	case r.twin.match == different, r.twin.match == gone && !known:
+	switch r.twin.match {
+	case different:
 		return p.refuseProducer("another batch has this producer id, epoch and sequence")
-	// Fail even for the producer id's known owner, because the corrupt batch may be the only copy.
-	case r.twin.match == unreadable:
+	case gone:
+		return p.refuseProducer("the batch cannot be confirmed as a retry, because the one with its producer id, epoch and sequence " +
+			"was deleted or compacted; send it with a new producer id or epoch")
+	case declaredLost:
+		return p.refuseProducer("the batch with this producer id, epoch and sequence was declared lost; " +
+			"send it with a new producer id or epoch")
+	case unreadable: // An equal checksum is not enough, because the corrupt batch may be the only copy.
 		return AppendResult{Code: kafka.ErrKafkaStorageError,
 			Message: "the batch may be a retry, and the stored one that it has to be compared with is damaged"}
-	case r.twin.match == notDownloaded:
+	case notDownloaded:
 		return AppendResult{Code: kafka.ErrKafkaStorageError,
 			Message: "the batch may be a retry, and the evicted one that it has to be compared with could not be downloaded; send it again"}
 	}

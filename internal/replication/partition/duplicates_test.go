@@ -2,6 +2,7 @@ package partition_test
 
 import (
 	"testing"
+	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
@@ -101,27 +102,75 @@ func TestRepeated_HonestRetriesAreRecognised(t *testing.T) {
 	}
 }
 
-// Retention has deleted the original batch, so the leader cannot compare it with the retry.
+// Retention has deleted the original batch, so only its checksum can tell a retry from other records.
 func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
-	for _, step := range []struct {
-		first, again kafka.Principal
-		want         kafka.ErrorCode
-	}{
-		{"", "", kafka.ErrNone},
-		{"User:app", "User:app", kafka.ErrNone}, // the leader remembers the original writer
-		{"User:mallory", "User:app", kafka.ErrUnknownProducerID},
+	for name, change := range map[string]func(*config.Topic){
+		"default settings": func(*config.Topic) {},
+		"LogAppendTime":    func(c *config.Topic) { c.LogAppendTime = true },
+		"the topic's codec": func(c *config.Topic) {
+			c.LogAppendTime, c.CompressionType = true, config.CompressionZstd
+		},
 	} {
-		c := newCluster(t, "A", 1)
-		a := c.nodes[0]
-		c.elect(a, a)
-		a.send(sent{who: step.first, value: "x"})
-		a.produce("y")
-		a.flush()
-		if _, code := a.DeleteRecords(1); code != kafka.ErrNone {
-			t.Fatal(code)
+		for _, who := range []kafka.Principal{"", "User:app"} {
+			t.Run(name+"/"+string(who), func(t *testing.T) {
+				c := newCluster(t, "AB", 1)
+				change(&c.settings)
+				a, b := c.nodes[0], c.nodes[1]
+				c.elect(a, a, b)
+				a.send(sent{who: who, value: "x"})
+				a.produce("y")
+				c.catchUp(b)
+				c.clock.Advance(time.Second)
+				for _, leader := range c.nodes {
+					c.elect(leader, leader)
+					leader.trim(1)
+					leader.send(sent{who: who, value: "z"}).want(kafka.ErrUnknownProducerID)
+					leader.send(sent{who: who, value: "x"}).want(kafka.ErrNone)
+				}
+			})
 		}
-		a.send(sent{who: step.again, value: "x"}).want(step.want)
 	}
+}
+
+// A restart forgets the checksums, so the leader has no evidence that the batch is a retry.
+func TestRepeated_TheFirstCopyAndItsChecksumAreGone(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	a.produce("y")
+	a.flush()
+	c.must(a.Log().Roll())
+	c.must(a.dir.Checkpoint(t.Context()))
+	a.kill()
+	a.start()
+	c.elect(a, a)
+	a.send(sent{value: "x"}).want(kafka.ErrNone)
+	a.trim(1)
+	a.send(sent{value: "z"}).want(kafka.ErrUnknownProducerID)
+	a.send(sent{value: "x"}).want(kafka.ErrUnknownProducerID)
+}
+
+// The producer has the only copy of the records, so it must not be told that they are stored.
+func TestRepeated_TheFirstCopyWasDeclaredLost(t *testing.T) {
+	const file = "/data/t-0/00000000000000000000.log"
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	first := sent{value: "large enough to be replaced by a gap"}
+	a.send(first)
+	a.produce("y")
+	a.flush()
+	l := a.Log()
+	c.must(l.Roll())
+	c.must(a.dir.Checkpoint(t.Context()))
+	c.must(a.ground.Disk.FlipBit(file, record.HeaderSize+8))
+	damaged, err := l.Wound(&log.CorruptionError{File: file})
+	c.must(err)
+	gap, err := l.Gap(damaged, "", 0)
+	c.must(err)
+	c.must(l.Heal(damaged, gap))
+	a.send(first).want(kafka.ErrUnknownProducerID)
 }
 
 // The leader does not know that the retry is from the original writer, as after a failover.
@@ -172,7 +221,7 @@ func TestRepeated_TheFirstCopyWasCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.send(sent{who: "User:app", value: "x"}).want(kafka.ErrNone)
-	n.send(sent{who: "User:other", value: "x"}).want(kafka.ErrUnknownProducerID)
+	n.send(sent{who: "User:app", value: "z"}).want(kafka.ErrUnknownProducerID)
 	if end := l.End(); end != 2 {
 		t.Errorf("the log ends at %d", end)
 	}

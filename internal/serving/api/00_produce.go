@@ -268,7 +268,7 @@ type appendWait struct {
 func (p *producing) appendOne(acks int16, t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (wire.ProduceResponseTopicPartition, appendWait) {
 	out, wait := p.appendNext(acks, t, in)
 	order := &p.request.Conn.inOrder
-	if code := kafka.ErrorCode(out.ErrorCode); code.Retriable() {
+	if code := kafka.ErrorCode(out.ErrorCode); producer.IsSentAgain(code) {
 		wait.closeConn = !order.note(&p.a.refusals, p.placeOf(t, in.Partition), originOf(in.Records), code)
 	} else if code == kafka.ErrNone && order.some.Load() {
 		order.took(p.placeOf(t, in.Partition), wait.origin)
@@ -306,6 +306,11 @@ func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire
 		// batches, so it would forget the original if it accepted more.
 		if earlier == kafka.ErrKafkaStorageError {
 			out.ErrorCode = int16(earlier)
+			return out, appendWait{atLeast: rule.atLeast}
+		}
+		// The earlier batch will come again in a new epoch, and must not end up behind this one.
+		if earlier == kafka.ErrUnknownProducerID {
+			out.ErrorCode, out.LogStartOffset = int16(earlier), int64(part.Offsets().LogStart)
 			return out, appendWait{atLeast: rule.atLeast}
 		}
 		request.Behind = earlier != kafka.ErrNone

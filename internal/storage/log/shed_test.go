@@ -20,7 +20,7 @@ func TestShedProducers_TheCountFollowsTheLog(t *testing.T) {
 	l := mustCreate(t, o)
 	want := func(when string, producers int64) {
 		t.Helper()
-		if got := bytes.Load(); got != producers*136 {
+		if got := bytes.Load(); got != producers*152 {
 			t.Fatalf("%s: %d bytes, want those of %d producers", when, got, producers)
 		}
 	}

@@ -32,7 +32,7 @@
 //
 // Numbers alone do not prove a repetition: producer ids can be guessed, and some clients use a
 // sequence twice. Check names the batch that has the same numbers, and the partition compares
-// the records (docs/internals/decisions/0011-compared-retries.md).
+// the records, or their Checksum if they are gone (docs/internals/decisions/0011-compared-retries.md).
 //
 // # Unknown producers
 //

@@ -15,12 +15,13 @@ type batch struct {
 	timestamp    kafka.Timestamp // the batch's max timestamp; its append time in topics that stamp
 	lastSequence kafka.Sequence
 	offsetDelta  int32 // last offset minus base offset, and the same in sequences
+	checksum     Checksum
 }
 
 func (b batch) baseOffset() kafka.Offset { return b.lastOffset.Add(-int64(b.offsetDelta)) }
 
 // entry is what is remembered of one producer. Entries are linked in the order
-// of their last batch or marker. The fields add up to 96 bytes, which is a size class of the allocator.
+// of their last batch or marker. The fields fit into 112 bytes, which is a size class of the allocator.
 type entry struct {
 	id               kafka.ProducerID
 	epoch            kafka.ProducerEpoch
@@ -97,4 +98,24 @@ func (e *entry) forgetBatches() {
 // isTransactional reports whether the producer has had a transaction or a marker here.
 func (e *entry) isTransactional() bool {
 	return e.txnFirst != kafka.NoOffset || e.coordinatorEpoch != noCoordinatorEpoch
+}
+
+// Checksum identifies a remembered batch after retention or compaction has removed its records. It is kept only in
+// memory, so it is unknown for the batches that a table has loaded from a file.
+type Checksum struct {
+	crc     uint32
+	isKnown bool
+}
+
+// Matches reports whether the checksum is known, and is that of the encoded batch.
+func (c Checksum) Matches(batch []byte) bool { return c.isKnown && c.crc == record.Checksum(batch) }
+
+// ChecksumOf returns the checksum of the remembered batch with the producer id, epoch and sequence numbers of h.
+func (t *Table) ChecksumOf(h record.Header) Checksum {
+	e := t.get(h.ProducerID)
+	if e == nil || e.epoch != h.ProducerEpoch {
+		return Checksum{}
+	}
+	b, _ := e.find(h)
+	return b.checksum
 }

@@ -10,8 +10,8 @@ import (
 const (
 	weightUnit = 8
 	// entryBytes is the size of a producer entry plus its share of a map that has just grown.
-	entryBytes = 96 + 40
-	olderBytes = 96
+	entryBytes = 112 + 40
+	olderBytes = 128
 	// txnBytes is the additional memory for a transactional producer, in LeaderTxns and in the table's transaction
 	// lists.
 	txnBytes = 320

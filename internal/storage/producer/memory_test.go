@@ -20,7 +20,7 @@ func heapBytes() int64 {
 // Bytes must not underestimate the heap that producer state uses, and evicting producers must free that memory.
 func TestBytes_CoverTheHeap(t *testing.T) {
 	const tables = 10
-	for batches, most := range map[int]int64{1: 136, 5: 232} {
+	for batches, most := range map[int]int64{1: 152, 5: 280} {
 		before := heapBytes()
 		var all []*producer.Table
 		for range tables {

@@ -106,10 +106,16 @@ func (r *Refusals) Took(at Place, o Origin) {
 	r.at[key] = x
 }
 
+// IsSentAgain reports whether clients send a batch again after this error. After UNKNOWN_PRODUCER_ID, they do so with a
+// new producer id or epoch.
+func IsSentAgain(code kafka.ErrorCode) bool {
+	return code.Retriable() || code == kafka.ErrUnknownProducerID
+}
+
 // Note remembers that a batch was refused with code. Only what the client will send again
 // counts.
 func (r *Refusals) Note(at Place, o Origin, code kafka.ErrorCode, request int64) {
-	if !o.IsSet() || !code.Retriable() || code == kafka.ErrCorruptMessage {
+	if !o.IsSet() || !IsSentAgain(code) || code == kafka.ErrCorruptMessage {
 		return
 	}
 	key := refusalKey{at, o.ID}

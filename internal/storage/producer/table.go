@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// ProducersMax is the default bound on producers per partition: 1.4 to 2.3 MB of
+// ProducersMax is the default bound on producers per partition: 1.5 to 2.8 MB of
 // memory without transactions. A partition with more producers alive than this loses the protection
 // against duplicates for the most silent ones; Stats counts them.
 const ProducersMax = 10_000
@@ -196,6 +196,7 @@ func (t *Table) remember(h record.Header, now kafka.Timestamp) *entry {
 		timestamp:    h.MaxTimestamp,
 		lastSequence: h.LastSequence(),
 		offsetDelta:  h.LastOffsetDelta,
+		checksum:     Checksum{crc: h.CRC, isKnown: true},
 	})
 	return e
 }

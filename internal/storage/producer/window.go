@@ -43,7 +43,7 @@ const (
 	windowBatchSize  = 24
 )
 
-// EncodeWindow returns the whole table but the clock's part of it. DecodeWindow
+// EncodeWindow returns the whole table but the clock's part of it and the checksums. DecodeWindow
 // gives a table that answers every Check as this one does.
 func (t *Table) EncodeWindow() []byte {
 	out := make([]byte, windowHeaderSize, t.windowSize())

@@ -60,6 +60,19 @@ func TestTiering_RetryIsComparedWithTheEvictedBatch(t *testing.T) {
 	})
 }
 
+// The client sends a refused batch again in a new epoch. If its next batch were accepted, the two would swap places.
+func TestTiering_BatchesBehindAnUnconfirmedRetryAreRefused(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		p := startWithEvictedBatches(t)
+		p.send(0, "another record", kafka.ErrUnknownProducerID)
+		p.send(1, "b", kafka.ErrUnknownProducerID)
+		p.send(2, "c", kafka.ErrUnknownProducerID)
+		p.send(0, "a", kafka.ErrNone)
+		p.send(1, "b", kafka.ErrNone)
+		p.send(2, "c", kafka.ErrNone)
+	})
+}
+
 func TestTiering_RetryKeepsItsPlaceWhileTheStoreFails(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		p := startWithEvictedBatches(t)

@@ -22,11 +22,11 @@ import (
 // producerRig is a cluster whose producer state limit fits 50 short-lived producers in the topic "t".
 type producerRig struct{ *fixture.TxnCluster }
 
-const oneProducerBytes = 136
+const oneProducerBytes = 152
 
 func withProducerRig(t *testing.T, brokers int, test func(c producerRig)) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		c := producerRig{fixture.NewTxnCluster(t, 2, brokers, "producer.state.max.bytes", "6800")}
+		c := producerRig{fixture.NewTxnCluster(t, 2, brokers, "producer.state.max.bytes", "7600")}
 		c.AdminListeners = true
 		c.Start()
 		c.CreateTopic(c.Admin, "t", 1, int16(brokers))
