@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorrounds"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
@@ -259,8 +260,10 @@ func (u *upheavals) demandOffset(c claim) {
 	mark := bookmark{stream: &stream{w: u.w, topic: plainTopic}, group: fickleGroup, commits: []commit{due}}
 	has := mark.offsetAt(u.w.main)
 	// A standby round may have moved the group's offset back since the claim. In that case the standby has
-	// withdrawn the claim first.
-	now, isOurs := u.status(), func(o mirrorcall.Omitted) bool { return o.Group == fickleGroup }
+	// withdrawn the claim first. It names the group, or the group's partition once the rounds leave that out.
+	now, isOurs := u.status(), func(o mirrorcall.Omitted) bool {
+		return o.Group == fickleGroup || o.Topic == plainTopic && mirrorrounds.IsPermanent(o.Cause)
+	}
 	if now.Window != mirrorcall.Never || !slices.ContainsFunc(now.Omitted, isOurs) {
 		mark.judgeOffset(has, c)
 	}
