@@ -21,13 +21,18 @@ var built struct {
 	complete bool
 }
 
-// release returns the directory of the release files. It builds them once for this machine, unless
-// HOLDFAST_RIG_DIST names an existing directory.
+// release returns the directory of the release files: the one that HOLDFAST_RIG_DIST names, or else a new build.
 func release(t *testing.T) string {
 	t.Helper()
 	if dir := os.Getenv("HOLDFAST_RIG_DIST"); dir != "" {
 		return dir
 	}
+	return builtRelease(t)
+}
+
+// builtRelease builds the release files of this checkout once, for this machine, and returns their directory.
+func builtRelease(t *testing.T) string {
+	t.Helper()
 	built.once.Do(func() {
 		var err error
 		if built.dir, err = os.MkdirTemp("", "holdfast-rig-"); err != nil {
@@ -66,7 +71,7 @@ func TestOtherSystems(t *testing.T) {
 // Two builds of the same commit, in different directories and environments, must produce identical files.
 func TestSameBytes(t *testing.T) {
 	began := time.Now()
-	one, two := release(t), rig.Dist(t, rig.TempDir(t), "umask 077; export TZ=Asia/Tokyo LC_ALL=C.UTF-8")
+	one, two := builtRelease(t), rig.Dist(t, rig.TempDir(t), "umask 077; export TZ=Asia/Tokyo LC_ALL=C.UTF-8")
 	files, err := os.ReadDir(one)
 	if err != nil {
 		t.Fatal(err)
