@@ -82,7 +82,10 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	b.run("later\n", "produce t").want(t, 0)
 
 	b.run("", "txn list").want(t, 0, "stalled", "Ongoing", "10m", "t-0")
-	b.run("", "txn describe stalled").want(t, 0, "transaction version 2", "holdfast txn abort stalled")
+	const loss = "between its checkpoint and its commit"
+	if r := b.run("", "txn describe stalled").want(t, 0, "transaction version 2", loss); strings.Contains(r.out, "txn abort") {
+		t.Errorf("an abort is offered for an open transaction: %s", r.out)
+	}
 	b.run("", "group describe g").want(t, 0, "Lag:             3 record(s)", "Stable lag:      1 record(s)",
 		"Held back by:    transaction stalled (Ongoing) for ", "STABLE-LAG")
 	b.run("", "group seek g --to end").want(t, 0, "a transaction has been open since offset 1")
@@ -93,9 +96,9 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 
 	b.run("", "txn resolve stalled").want(t, 2, "either --commit or --abort")
 	b.run("", "txn resolve stalled --commit --yes").want(t, 1, "is not in doubt")
-	b.run("", "txn abort stalled").want(t, 2, "--yes", "would never get")
+	b.run("", "txn abort stalled").want(t, 2, "--yes", "would never get", loss)
 	b.run("", "topic trim __transaction_state -o end --dry-run").want(t, 1, "the brokers keep their own state")
-	b.run("", "txn abort stalled --dry-run").want(t, 0, "stalled: would-abort")
+	b.run("", "txn abort stalled --dry-run").want(t, 0, "stalled: would-abort", loss)
 	b.wantCommitted("t", "plain\n")
 	b.run("", "txn abort stalled --yes").want(t, 0, "stalled: aborted")
 	b.settle()

@@ -25,7 +25,8 @@ func (n *Node) checkTransactions(image *meta.Image) []finding.Finding {
 	}
 	now := n.broker.Confirmer().Stamp()
 	r := n.transactions.ProblemReport(txn.ProblemFilter{DecidedBefore: now - kafka.Timestamp(healthcheck.MarkerDelayLimit.Milliseconds()),
-		InDoubt: healthcheck.MaxReportedTxns, Late: healthcheck.MaxReportedTxns})
+		InDoubt: healthcheck.MaxReportedTxns, Late: healthcheck.MaxReportedTxns,
+		IsLong: healthcheck.IsLongTransaction, Long: healthcheck.MaxReportedTxns})
 	return n.transactionsIn(&r, now, new(healthcheck.TxnFilter).Keeps).Checks()
 }
 
@@ -69,6 +70,7 @@ func unfinished(u *txnsvc.Unfinished, now kafka.Timestamp) healthcheck.Transacti
 		State:   u.State.String(), AgeMs: max(0, int64(now-u.Began)), InDoubt: u.InDoubt, Number: u.Transaction.Number,
 		Truncated: u.Truncated, PartitionCount: len(u.Partitions)}
 	if u.State == txn.Ongoing {
+		t.TimeoutMs = u.Timeout.Milliseconds()
 		return t
 	}
 	t.EndingMs = max(0, int64(now-u.Updated))

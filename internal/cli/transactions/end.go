@@ -114,6 +114,9 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o endOptions) error {
 		return err
 	}
 	a.Talk("%s", headOf(t)+tableOf(t))
+	if !o.commit {
+		a.Talk("%s", txns.AbortLoss)
+	}
 	if o.dryRun {
 		return a.printEnded(endResult{t, "would-" + verb, a.Target})
 	}

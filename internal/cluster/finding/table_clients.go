@@ -61,8 +61,8 @@ var (
 		Remedy:  "Wait for the repair, or run `topic recover`."})
 	LongTransaction = clients.declare(Kind{Code: "long-transaction", Severity: Warning,
 		Check: "transactions", Cause: "long-transaction", Alert: "HoldfastTransactionLong",
-		Meaning: "A transaction has blocked consumers for over a minute.",
-		Remedy:  "Wait, or abort it."})
+		Meaning: "A transaction has been open for five minutes, and for 80 % of its own timeout.",
+		Remedy:  "[Check that its producer runs](../guide/exactly-once.md#a-stuck-transaction), before the timeout aborts it."})
 	TransactionTopicUncreatable = clients.declare(Kind{Code: "transaction-topic-uncreatable", Severity: Warning,
 		Check: "transactions", Cause: "too-few-brokers",
 		Meaning: "There are too few brokers for `__transaction_state`.",

@@ -85,6 +85,8 @@ type Transaction struct {
 	State   string `json:"state"` // State is Kafka's name for the transaction's state.
 	AgeMs   int64  `json:"age_ms"`
 	InDoubt bool   `json:"in_doubt,omitempty"`
+	// TimeoutMs is the timeout that the producer has chosen. It is 0 once the transaction is decided.
+	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 	// PartitionCount is the number of partitions that the coordinator lists for the transaction.
 	PartitionCount int `json:"partition_count,omitempty"`
 	// Truncated lists the partitions that have lost records since they were added to the transaction, which can
@@ -157,9 +159,9 @@ type OpenTransaction struct {
 }
 
 const (
-	// longTxnAge is how long a transaction may block read_committed consumers before the health check warns about
-	// it.
-	longTxnAge = time.Minute
+	// longTxnAge is the least age of a long transaction. A short timeout ends the transaction of a killed producer
+	// before that, even if it starts again at a change of coordinator.
+	longTxnAge = 5 * time.Minute
 	// MarkerDelayLimit is how long writing a transaction's markers may take before the transaction counts as stuck.
 	// It allows for a leader election, which takes a few seconds.
 	MarkerDelayLimit = 30 * time.Second
@@ -177,6 +179,17 @@ func (t *Transaction) IsStuck() bool {
 	return !t.InDoubt && t.EndingMs > MarkerDelayLimit.Milliseconds()
 }
 
+// IsLongTransaction reports whether an undecided transaction has used most of its own timeout. A younger one proves
+// nothing, because Flink keeps a transaction open from one checkpoint to the next.
+func IsLongTransaction(age, timeout time.Duration) bool {
+	return age >= max(longTxnAge, timeout/5*4)
+}
+
+func (t *Transaction) isLong() bool {
+	return !t.InDoubt && t.TimeoutMs > 0 &&
+		IsLongTransaction(time.Duration(t.AgeMs)*time.Millisecond, time.Duration(t.TimeoutMs)*time.Millisecond)
+}
+
 // IsOverdue reports whether an open transaction is older than any transaction timeout allows. A transaction that a
 // coordinator has confirmed is never overdue, because the coordinator may have restarted its timeout any number of
 // times.
@@ -184,9 +197,9 @@ func (t *Transactions) IsOverdue(o *OpenTransaction) bool {
 	return o.Doubt == "" && !o.Vouched && o.AgeMs > t.MaxTimeoutMs+timeoutSlack.Milliseconds()
 }
 
-// TxnFilter selects the open transactions that Transactions.Checks reports: those in doubt, overdue or
-// long-running, up to MaxReportedTxns of each kind.
-type TxnFilter struct{ inDoubt, overdue, long int }
+// TxnFilter selects the open transactions that Transactions.Checks reports: those in doubt or overdue, up to
+// MaxReportedTxns of each kind.
+type TxnFilter struct{ inDoubt, overdue int }
 
 // Keeps reports whether the open transaction `o` should be added to t.Open, and counts it toward the limit of its
 // kind.
@@ -197,8 +210,6 @@ func (s *TxnFilter) Keeps(t *Transactions, o *OpenTransaction) bool {
 		count = &s.inDoubt
 	case t.IsOverdue(o):
 		count = &s.overdue
-	case o.AgeMs > longTxnAge.Milliseconds():
-		count = &s.long
 	default:
 		return false
 	}
@@ -211,11 +222,13 @@ type TransactionCounts struct {
 	// InDoubt and Stuck count a transaction once at its coordinator, and once more for each partition that reports
 	// it.
 	InDoubt, Stuck int
+	// Long counts the transactions for which IsLongTransaction is true, at their coordinator.
+	Long int
 	// OldestMs is the age of the oldest transaction that is open in any partition.
 	OldestMs int64
 }
 
-// Counts returns the numbers of in-doubt and stuck transactions, and the age of the oldest open transaction.
+// Counts returns the numbers of in-doubt, stuck and long transactions, and the age of the oldest open one.
 func (t *Transactions) Counts() (c TransactionCounts) {
 	for i := range t.Unfinished {
 		switch x := &t.Unfinished[i]; {
@@ -223,6 +236,8 @@ func (t *Transactions) Counts() (c TransactionCounts) {
 			c.InDoubt++
 		case x.IsStuck():
 			c.Stuck++
+		case x.isLong():
+			c.Long++
 		}
 	}
 	for i := range t.Open {
@@ -249,7 +264,8 @@ func (t *Transactions) Checks() []finding.Finding {
 const idFillWarning = 0.5
 
 const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
-	"`holdfast cluster config set transactional.id.expiration.ms=1d` forgets those that are idle for a day"
+	"`holdfast cluster config set transactional.id.expiration.ms=1d` forgets those that are idle for a day. " +
+	"Choose a time longer than any job stays stopped, because Flink cannot start from a checkpoint whose ids have expired"
 
 func (t *Transactions) stateTopicChecks() (list []finding.Finding) {
 	for _, kind := range []struct {
@@ -286,6 +302,14 @@ func (t *Transactions) coordinatorChecks() (list []finding.Finding) {
 			describeMarkers(x.Outstanding),
 			describeCommand(x.ID, x.Producer)))
 	}
+	if x, more := oldest(t.Unfinished, age, (*Transaction).isLong); x != nil {
+		relation := " of its timeout of"
+		if x.AgeMs > x.TimeoutMs {
+			relation = ", which is longer than its timeout of"
+		}
+		list = append(list, finding.LongTransaction.Newf("%s%s has been open for %s%s %s. See `%s`", txnName(x.ID, x.Producer), more,
+			units.Millis(x.AgeMs), relation, units.Millis(x.TimeoutMs), describeCommand(x.ID, x.Producer)))
+	}
 	return list
 }
 
@@ -300,17 +324,6 @@ func (t *Transactions) partitionChecks() (list []finding.Finding) {
 		list = append(list, finding.TransactionStuck.Newf("%s is stuck%s: it%s, which is longer than any timeout: `%s`",
 			txnName(o.ID, o.Producer), more, o.describeBlocking(), describeCommand(o.ID, o.Producer)))
 	}
-	isLong := func(o *OpenTransaction) bool {
-		return o.Doubt == "" && !t.IsOverdue(o) && o.AgeMs > longTxnAge.Milliseconds()
-	}
-	if o, more := oldest(t.onePerProducer(isLong), age, isLong); o != nil {
-		c := finding.LongTransaction.Newf("%s%s%s. Its producer or its timeout ends it, "+
-			"or `%s`", txnName(o.ID, o.Producer), more, o.describeBlocking(), txnCommand("txn abort", o.ID, o.Producer))
-		if more == "" {
-			c.Subject = fmt.Sprint(o.Producer)
-		}
-		list = append(list, c)
-	}
 	if len(t.Held) > 0 {
 		names := make([]string, len(t.Held))
 		for i, p := range t.Held {
@@ -320,24 +333,6 @@ func (t *Transactions) partitionChecks() (list []finding.Finding) {
 		list = append(list,
 			finding.MarkerUnreadable.Newf("readers of committed records wait before corrupt ones, which may hide a marker: %s. "+
 				"That ends with the repair, or with `holdfast topic recover`", ListNames(names)))
-	}
-	return list
-}
-
-// onePerProducer returns one entry per producer among the open transactions for which `is` returns true: the entry
-// of the partition in which the transaction has been open longest.
-func (t *Transactions) onePerProducer(is func(*OpenTransaction) bool) (list []OpenTransaction) {
-	places := map[kafka.ProducerID]int{}
-	for i := range t.Open {
-		o := &t.Open[i]
-		switch at, known := places[o.Producer]; {
-		case !is(o):
-		case !known:
-			places[o.Producer] = len(list)
-			list = append(list, *o)
-		case o.AgeMs > list[at].AgeMs:
-			list[at] = *o
-		}
 	}
 	return list
 }
@@ -401,14 +396,10 @@ func txnName(id string, producer kafka.ProducerID) string {
 }
 
 func describeCommand(id string, producer kafka.ProducerID) shell.Command {
-	return txnCommand("txn describe", id, producer)
-}
-
-func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 	if isShown(id) {
-		return shell.Holdfast(words, id)
+		return shell.Holdfast("txn describe", id)
 	}
-	return shell.Holdfast(words).With("--producer-id", int64(producer))
+	return shell.Holdfast("txn describe").With("--producer-id", int64(producer))
 }
 
 // TxnTopicCreatable warns if __transaction_state, which does not exist yet, cannot be created for lack of brokers.

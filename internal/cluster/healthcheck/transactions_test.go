@@ -15,6 +15,9 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 	open := func(id string, age int64, doubt string) []healthcheck.OpenTransaction {
 		return []healthcheck.OpenTransaction{{Topic: "orders", Partition: 2, ID: id, Producer: 7, First: 40, AgeMs: age, Doubt: doubt}}
 	}
+	ongoing := func(ageMinutes, timeoutMinutes int64) []healthcheck.Transaction {
+		return []healthcheck.Transaction{{ID: "my id", Producer: 7, AgeMs: ageMinutes * minute, TimeoutMs: timeoutMinutes * minute}}
+	}
 	late := []healthcheck.Marker{{Topic: "orders", Partition: 2, Why: healthcheck.WhyNoMarker(kafka.ErrLeaderNotAvailable)}}
 	one := []kafka.PartitionIndex{3}
 	for name, c := range map[string]struct {
@@ -22,14 +25,18 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		problem bool
 		says    string // empty if nothing is reported
 	}{
-		"young":      {of: healthcheck.Transactions{Open: open("a", minute, "")}},
-		"committing": {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
-		"long": {healthcheck.Transactions{Open: open("my id", 3*minute, "")}, false,
-			"orders, partition 2 at offset 40 for 3m. Its producer or its timeout ends it, or `holdfast txn abort 'my id'`"},
+		"young":                   {of: healthcheck.Transactions{Open: open("a", minute, "")}},
+		"committing":              {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
+		"between two checkpoints": {of: healthcheck.Transactions{Open: open("a", 11*minute, ""), Unfinished: ongoing(11, 15)}},
+		"a timeout of an hour":    {of: healthcheck.Transactions{Unfinished: ongoing(45, 60)}},
+		"a killed producer, whose short timeout has started again": {of: healthcheck.Transactions{Unfinished: ongoing(3, 1)}},
+		"long": {healthcheck.Transactions{Unfinished: ongoing(12, 15)}, false,
+			"has been open for 12m of its timeout of 15m. See `holdfast txn describe 'my id'`"},
 		"overdue": {healthcheck.Transactions{Open: open("a", 22*minute, "")}, true, "longer than any timeout: `holdfast txn describe a`"},
 		"old, with a renewed timeout": {
-			healthcheck.Transactions{Open: []healthcheck.OpenTransaction{{ID: "a", AgeMs: 50 * minute, Vouched: true}}},
-			false, "Its producer or its timeout ends it"},
+			healthcheck.Transactions{Open: []healthcheck.OpenTransaction{{ID: "a", AgeMs: 50 * minute, Vouched: true}},
+				Unfinished: ongoing(50, 15)},
+			false, "open for 50m, which is longer than its timeout of 15m"},
 		"in doubt, however young": {healthcheck.Transactions{Open: open("", 0, "no coordinator knows it")}, true,
 			"`holdfast txn describe --producer-id 7`, then `holdfast txn resolve`"},
 		"an id that would forge a line": {healthcheck.Transactions{Open: open("a\nhealthy", 0, "x")}, true,
@@ -51,6 +58,9 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		if h.IsHealthy() == c.problem || !strings.Contains(said, c.says) || len(h.Findings) != min(1, len(c.says)) {
 			t.Errorf("%s: well is %v, with %q", name, h.IsHealthy(), said)
 		}
+		if n := c.of.Counts().Long; (n > 0) != (len(h.Findings) > 0 && h.Findings[0].Kind == finding.LongTransaction) {
+			t.Errorf("%s: the metric counts %d long transactions, and health says %q", name, n, said)
+		}
 	}
 }
 
@@ -66,24 +76,8 @@ func TestSieve_BoundsEachKind(t *testing.T) {
 		}
 	}
 	checks := all.Checks()
-	if len(all.Open) != 3*healthcheck.MaxReportedTxns || len(checks) != 3 || !strings.Contains(checks[0].Text, "and at least 999 more") {
+	if len(all.Open) != 2*healthcheck.MaxReportedTxns || len(checks) != 2 || !strings.Contains(checks[0].Text, "and at least 999 more") {
 		t.Errorf("%d are kept: %+v", len(all.Open), checks)
-	}
-}
-
-func TestTransactions_OneWarningForAllItsPartitions(t *testing.T) {
-	var cluster healthcheck.Cluster
-	for id, name := range []string{"a", "a", "b"} {
-		of := healthcheck.Transactions{MaxTimeoutMs: 900_000}
-		for p := range kafka.PartitionIndex(2) {
-			of.Open = append(of.Open, healthcheck.OpenTransaction{Topic: "t", Partition: p, ID: name, Producer: kafka.ProducerID(name[0]),
-				AgeMs: int64(120_000 + 1000*id)})
-		}
-		cluster.Brokers = append(cluster.Brokers, healthcheck.Broker{ID: kafka.BrokerID(id), Checks: of.Checks()})
-	}
-	h := cluster.Health()
-	if said := h.Of(finding.Warning); len(said) != 2 || strings.Contains(said[0], "more") || !strings.Contains(said[1], `"b"`) {
-		t.Errorf("%q", said)
 	}
 }
 

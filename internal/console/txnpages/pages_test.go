@@ -72,7 +72,7 @@ func TestPages_ShowWhatHoldsReadersBack_ToThoseWhoMaySeeIt(t *testing.T) {
 	if !strings.Contains(strings.ReplaceAll(list.Body, "&#43;", "+"), "/transaction?id="+url.QueryEscape(hostile)) {
 		t.Errorf("no link leads to it: %s", list.Body)
 	}
-	want(t, b.Get("/transaction?id="+url.QueryEscape(hostile)), "Ongoing", "pay 0 1 offset 2", "holdfast txn abort")
+	want(t, b.Get("/transaction?id="+url.QueryEscape(hostile)), "Ongoing", "pay 0 1 offset 2", "its checkpoint", "!txn abort")
 	want(t, b.Get("/transactions?all=1&q=IDL"), "idle CompleteCommit", "!Ongoing")
 	want(t, b.Get("/transactions?topic=other"), "No transaction matches")
 	want(t, b.Get("/transaction?producer=999999"), "No such transaction")

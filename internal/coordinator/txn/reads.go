@@ -172,14 +172,17 @@ type Summary struct {
 // of idle ids.
 func (m *Machine) Summary() Summary { return m.summarize(func(*entry) bool { return true }) }
 
-// ProblemFilter selects transactions that are in doubt or whose markers are late.
+// ProblemFilter selects transactions that are in doubt, whose markers are late, or that have been open for long.
 type ProblemFilter struct {
 	DecidedBefore kafka.Timestamp // markers are late if the decision is older than this wall-clock time
-	InDoubt, Late int             // how many more in-doubt and late transactions may be listed
+	// IsLong selects undecided transactions. Their age counts from the stored start time, so it includes the time
+	// under earlier coordinators. IsLong may be nil if Long is 0.
+	IsLong              func(age, timeout time.Duration) bool
+	InDoubt, Late, Long int // how many more transactions of each kind may be listed
 }
 
 // ProblemSummary works like Summary, but lists only the transactions that the filter t selects. It decrements
-// t.InDoubt or t.Late for each match, so that one filter can limit the total over several machines.
+// t.InDoubt, t.Late or t.Long for each match, so that one filter can limit the total over several machines.
 func (m *Machine) ProblemSummary(t *ProblemFilter) Summary {
 	return m.summarize(func(e *entry) bool {
 		switch {
@@ -189,6 +192,10 @@ func (m *Machine) ProblemSummary(t *ProblemFilter) Summary {
 		case e.state.Ending() && e.updated < t.DecidedBefore:
 			t.Late--
 			return t.Late >= 0
+		case e.state == Ongoing && t.Long > 0 &&
+			t.IsLong(time.Duration(m.moment.Wall-e.began)*time.Millisecond, time.Duration(e.timeout)*time.Millisecond):
+			t.Long--
+			return true
 		}
 		return false
 	})

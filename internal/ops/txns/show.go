@@ -100,6 +100,11 @@ func (t *Transaction) CommandLine(words string, exactly bool) shell.Command {
 	return shell.Holdfast(words, t.ID)
 }
 
+// AbortLoss says what an abort of a transaction would lose.
+const AbortLoss = "An abort discards the records and offsets that the transaction has written. Most applications write them again.\n" +
+	"A job that is between its checkpoint and its commit does not, and loses them, even if it has stopped there.\n" +
+	"Flink works that way: restart it from its checkpoint before the timeout, and never abort its transactions."
+
 // Advice tells the operator how the transaction will end, or how to end it. `several` is true if its transactional
 // id has other transactions, from which the suggested commands must distinguish it.
 func (t *Transaction) Advice(several bool) string {
@@ -113,7 +118,7 @@ func (t *Transaction) Advice(several bool) string {
 	}
 	switch t.State {
 	case StateOngoing:
-		return fmt.Sprintf("Its producer ends it, or its timeout. `%s` ends it now.", t.CommandLine("txn abort", several))
+		return "Its producer ends it, or its timeout aborts it. If the producer has stopped, restart it with the same id.\n" + AbortLoss
 	case statePrepareCommit, statePrepareAbort:
 		return "It is decided, and nobody can change that. It ends by itself when these partitions take writes."
 	case stateInDoubt:

@@ -70,6 +70,8 @@ func (e emitter) transactions(v *View) {
 	e.gauge("holdfast_transactions_stuck",
 		"Transactions whose markers are more than 30 s late, or that are open in a partition for longer than any timeout.",
 		float64(c.Stuck))
+	e.gauge("holdfast_transactions_long",
+		"Transactions coordinated here that have been open for five minutes, and for 80 % of their own timeout.", float64(c.Long))
 	e.gauge("holdfast_transaction_oldest_seconds", "Age of the oldest transaction that is open in a partition led here; 0: none is.",
 		float64(c.OldestMs)/1000)
 	const troubled = "Partitions of __transaction_state led here that refuse requests: unloaded, unwritable, or full of ids."

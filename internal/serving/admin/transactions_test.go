@@ -20,6 +20,7 @@ func TestTransactions_AreBounded(t *testing.T) {
 		all.Open = append(all.Open, healthcheck.OpenTransaction{Topic: "t", ID: "chosen-by-a-client", AgeMs: 5_000})
 	}
 	all.Open = append(all.Open, healthcheck.OpenTransaction{Topic: "t", Doubt: "lost"})
+	all.Unfinished = []healthcheck.Transaction{{AgeMs: 719_000, TimeoutMs: 900_000}, {AgeMs: 720_000, TimeoutMs: 900_000}}
 	look := func() View { return View{Transactions: all} }
 	get := func(route string) string {
 		w := httptest.NewRecorder()
@@ -36,7 +37,7 @@ func TestTransactions_AreBounded(t *testing.T) {
 	}
 	metrics := get("/metrics")
 	for _, line := range []string{"holdfast_transactions_in_doubt 1", "holdfast_transactions_stuck 0",
-		"holdfast_transaction_oldest_seconds 5"} {
+		"holdfast_transaction_oldest_seconds 5", "holdfast_transactions_long 1"} {
 		if !strings.Contains(metrics, "\n"+line+"\n") {
 			t.Errorf("the metrics lack %q", line)
 		}
