@@ -103,8 +103,18 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	b.run("", "txn abort stalled --yes").want(t, 0, "stalled: aborted")
 	b.settle()
 	b.wantCommitted("t", "plain\nlater\n")
+	const refused = "1 commit refused because an operator had aborted the transaction"
+	if r := b.run("", "cluster health").want(t, 0); strings.Contains(r.out, "failed sends") {
+		t.Errorf("health warns before the producer has tried to commit: %s", r.out)
+	}
 	if err := stalled.EndTransaction(t.Context(), kgo.TryCommit); err == nil {
 		t.Error("the producer has committed what was aborted")
+	}
+	b.run("", "cluster health").want(t, 0, refused, "records are lost unless", "holdfast producer describe kgo")
+	b.run("", "producer describe kgo").want(t, 0, refused, "earlier checkpoint")
+	b.run("", "producer accept kgo").want(t, 0, refused)
+	if r := b.run("", "cluster health").want(t, 0); strings.Contains(r.out, "failed sends") {
+		t.Errorf("health still warns: %s", r.out)
 	}
 	b.run("", "txn abort stalled --yes").want(t, 1, "is not open")
 	b.run("", "txn list --all").want(t, 0, "stalled", "CompleteAbort")

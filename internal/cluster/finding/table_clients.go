@@ -29,8 +29,9 @@ var (
 		Remedy:  "[Fix the producer](../guide/producers.md), and run `producer accept`."})
 	FailedSends = clients.declare(Kind{Code: "failed-sends", Severity: Warning, Others: []Severity{Passing},
 		Lines: []string{"failed sends: ..."},
-		Meaning: "Sends failed. The application may have repeated them, so check before you resend. Errors in transactions and of " +
-			"unauthorised users are only advice.",
+		Meaning: "Sends failed, or a producer has tried to [commit what an operator had " +
+			"aborted](../guide/producers.md#a-commit-after-an-operators-abort). The application may have repeated them, so check " +
+			"before you resend. Other errors in transactions, and errors of unauthorised users, are only advice.",
 		Remedy: "[Fix the producer](../guide/producers.md), and run `producer accept`."})
 	ProducersUnlisted = clients.declare(Kind{Code: "producers-unlisted", Severity: Warning, Lines: []string{"producer errors: ..."},
 		Meaning: "The list of producers is incomplete: over ten have errors, or a broker has not reported.",

@@ -55,6 +55,14 @@ func (m *Machine) Resolve(now kafka.Timestamp, id effect.CallID, transactionalID
 	return m.serve(now, transactionalID, &call{id: id, try: try, respond: admission})
 }
 
+// WasAbortedByOperator reports whether the newest transaction of a transactional id belongs to the producer p, and
+// was aborted through Abort or Resolve. The answer comes from stored state, so every coordinator gives it until the id
+// begins another transaction or expires.
+func (m *Machine) WasAbortedByOperator(transactionalID string, p Producer) bool {
+	e := m.entries[transactionalID]
+	return e != nil && e.txn.Producer == p && e.decision() == aborted && (e.cause == ByOperator || e.cause == ByResolution)
+}
+
 // Outcome is the state, according to the coordinator, of a transaction that a partition shows as open.
 type Outcome int8
 

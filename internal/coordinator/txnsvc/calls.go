@@ -113,6 +113,13 @@ func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 	})
 }
 
+// WasAbortedByOperator reports whether an operator has aborted the newest transaction of a transactional id, and that
+// transaction belongs to the producer p. It returns false if this broker is not the id's coordinator.
+func (c *Coordinator) WasAbortedByOperator(id string, p txn.Producer) (was bool) {
+	c.host.ShardOf(id).Inspect(func(m *txn.Machine) { was = m.WasAbortedByOperator(id, p) })
+	return was
+}
+
 // truncated reports whether a forced recovery may have removed records from partition p since p was added to its
 // transaction.
 func (c *Coordinator) truncated(p txn.Partition) bool {

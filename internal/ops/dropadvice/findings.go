@@ -14,6 +14,12 @@ import (
 
 const transactionsAreRepeated = "If the program repeats its failed transactions, no record is missing"
 
+const abortedCommitEffect = "the transaction's records are lost unless the application writes them again, which Flink does not"
+
+func abortedCommits(n int64) string {
+	return units.Plural(n, "commit") + " refused because an operator had aborted the transaction"
+}
+
 var meanings = map[drop.Kind]string{
 	drop.Lost:       "with acks=0 the program was not told",
 	drop.Refused:    "the program was told, and may have repeated the sends",
@@ -23,6 +29,12 @@ var meanings = map[drop.Kind]string{
 
 // explainEvidence explains a producer error. Only errors outside transactions have the severity Warning.
 func (d clientAdvice) explainEvidence(w drop.Writer, s drop.Evidence) finding.Finding {
+	if s.IsAbortedCommit() {
+		return finding.FailedSends.With(finding.Finding{Cause: string(s.Kind),
+			Text: abortedCommits(s.Records) + ", last at " + s.Last.UTC().Format(time.RFC3339) + ": " + abortedCommitEffect,
+			Fix: sentences("Search the brokers' logs for `by=operator` and `by=resolution`, which name the transactional ids",
+				"Check whether the application has written the records again. If not, restart it from an earlier checkpoint")})
+	}
 	kind := finding.FailedSends
 	if s.Kind == drop.Lost {
 		kind = finding.DroppedRecords

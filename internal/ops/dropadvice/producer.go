@@ -50,6 +50,14 @@ func OutsideTransactions(all []Producer) []Producer {
 // HasDropped reports whether the producer has certainly dropped records.
 func (p Producer) HasDropped() bool { return p.Records(drop.Lost) > 0 }
 
+// AbortedCommits returns how often the producer has tried to commit a transaction that an operator had aborted.
+func (p Producer) AbortedCommits() int64 {
+	if at := slices.IndexFunc(p.Evidence, drop.Evidence.IsAbortedCommit); at >= 0 {
+		return p.Evidence[at].Records
+	}
+	return 0
+}
+
 // NeedsAttention reports whether the producer has an error outside a transaction, in a topic that its user may write to.
 func (p Producer) NeedsAttention() bool {
 	return slices.ContainsFunc(p.Evidence, drop.Evidence.NeedsAttention)
@@ -97,11 +105,14 @@ func describeClient(w drop.Writer, host string) string {
 // none.
 func (p Producer) Errors() string {
 	var parts []string
+	if n := p.AbortedCommits(); n > 0 {
+		parts = append(parts, abortedCommits(n))
+	}
 	for _, inTransaction := range []bool{false, true} {
 		for _, kind := range drop.Kinds() {
 			var n int64
 			for _, s := range p.Evidence {
-				if s.Kind == kind && s.InTransaction == inTransaction {
+				if s.Kind == kind && s.InTransaction == inTransaction && !s.IsAbortedCommit() {
 					n = drop.Sum(n, s.Records)
 				}
 			}
@@ -120,6 +131,8 @@ func (p Producer) Summary() string {
 	switch {
 	case !p.HasAuthorizedEvidence():
 		text += unauthorizedSuffix
+	case p.AbortedCommits() > 0:
+		text += "; " + abortedCommitEffect
 	case slices.ContainsFunc(p.Evidence, func(s drop.Evidence) bool { return !s.Kind.CountsRecords() }):
 		text += "; the program may have repeated the sends"
 	}

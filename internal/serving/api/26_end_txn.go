@@ -6,7 +6,7 @@ package api
 //	5 transaction version 2: the response has the producer's next epoch (KIP-890)
 //
 // Behaviours: the response is sent once the commit or abort decision is durable in the transaction log. The markers
-// are written afterwards.
+// are written afterwards. A commit of a transaction that an operator has aborted is recorded as a producer error.
 //
 // Deviations from Apache Kafka:
 //   - In transaction version 1, a request that arrives on an older connection than the transactional id's last
@@ -30,5 +30,21 @@ func (c txnCall) endTxn(q *wire.EndTxnRequest) (*Reply, Pending) {
 	if code := c.refusal(q.TransactionalID); code != kafka.ErrNone {
 		return c.now(answer(nil, code))
 	}
-	return c.await(c.coordinator.EndTxn(c.client(), q), answer)
+	from := c.request.sender()
+	return c.await(c.coordinator.EndTxn(c.client(), q), func(value any, code kafka.ErrorCode) wire.Message {
+		if q.Commit && code != kafka.ErrNone && !code.Retriable() {
+			c.noteRefusedCommit(q, from)
+		}
+		return answer(value, code)
+	})
+}
+
+// noteRefusedCommit records a producer error if the commit was refused because an operator has aborted the
+// transaction. Applications repeat a transaction that has failed, but not one that their checkpoint already counts as
+// written.
+func (c txnCall) noteRefusedCommit(q *wire.EndTxnRequest, from *sender) {
+	if !c.coordinator.WasAbortedByOperator(q.TransactionalID, producerOf(q.ProducerID, q.ProducerEpoch)) {
+		return
+	}
+	c.a.o.Signs.NoteAbortedCommit(from.writer, from.client)
 }

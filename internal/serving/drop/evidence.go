@@ -88,6 +88,15 @@ type Cause struct {
 	InTransaction bool `json:"in_transaction,omitzero"`
 }
 
+// abortedCommit is the cause of a commit that was refused because an operator had aborted the transaction. No
+// produced batch has this cause, because fenced batches count as unknown. InTransaction is false, because the
+// application may never repeat the transaction.
+var abortedCommit = Cause{Kind: Refused, Code: kafka.ErrProducerFenced, Authorized: true}
+
+// IsAbortedCommit reports whether the errors are attempts to commit a transaction that an operator has aborted. They
+// count commits and not sends, and have no topic.
+func (c Cause) IsAbortedCommit() bool { return c == abortedCommit }
+
 // NeedsAttention reports whether an operator should be alerted to errors with this cause.
 func (c Cause) NeedsAttention() bool { return c.Authorized && !c.InTransaction }
 

@@ -94,6 +94,12 @@ func (b *Tracker) NoteReport(w Writer, c Client, authorized bool, sends int64, a
 	b.count(Entry{w, c, Evidence{cause, min(sends, recordsMax), at, at}})
 }
 
+// NoteAbortedCommit records that a producer has tried to commit a transaction that an operator had aborted.
+func (b *Tracker) NoteAbortedCommit(w Writer, c Client, at time.Time) {
+	c.Delivery = Transactional
+	b.count(Entry{w, c, Evidence{abortedCommit, 1, at, at}})
+}
+
 // foldLevel says how many of a producer's names (client id, topic, user) were removed to merge its entry with
 // others in a full table. Each level has its own row quota.
 type foldLevel int

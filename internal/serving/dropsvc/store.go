@@ -83,6 +83,11 @@ func (k *Store) with(use func(*drop.Tracker)) {
 // Note records this broker's response to one produced batch.
 func (k *Store) Note(x *drop.Batch) { k.with(func(b *drop.Tracker) { b.Note(x) }) }
 
+// NoteAbortedCommit records that a producer has tried to commit a transaction that an operator had aborted.
+func (k *Store) NoteAbortedCommit(w drop.Writer, c drop.Client) {
+	k.with(func(b *drop.Tracker) { b.NoteAbortedCommit(w, c, k.o.Env.Clock.Now()) })
+}
+
 // HasEvidence reports whether this broker may have something for the health report: a producer error outside a
 // transaction, a pending retry, a problem with the evidence file, or a client that keeps asking for a missing topic.
 func (k *Store) HasEvidence() (has bool) {
