@@ -214,7 +214,7 @@ func workerRefusals(q queue) {
 	q.run(q.worker("--read-committed")...).want(q.t, 1, "share.isolation.level=read_committed")
 	q.run("group", "seek", q.name, "--topic", q.name, "--to", "start").want(q.t, 0, "add --share")
 	q.run("group", "seek", q.name, "--topic", q.name, "--to", "start", "--execute").want(q.t, 0)
-	q.run(q.worker()...).want(q.t, 1, "not a share group", "group delete")
+	q.run(q.worker()...).want(q.t, 1, "not a share group", "Choose another name")
 }
 
 // leaveFirst produces five records, releases the first, and accepts the next two.

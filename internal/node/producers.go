@@ -35,6 +35,6 @@ func (n *Node) producerMemoryWarning(m broker.ProducerMemory) string {
 	if m.IsFull() {
 		effect = fmt.Sprintf("new producers wait until others have been silent for %.0f minutes", broker.ProducersKeptFor.Minutes())
 	}
-	return fmt.Sprintf("idempotent producers take %d %% of producer.state.max.bytes, most of all in topic %s; %s. Look for a program "+
-		"that makes a new producer for each request, or raise the setting", m.Bytes*100/m.Max, most, effect)
+	return fmt.Sprintf("idempotent producers take %d %% of producer.state.max.bytes, most of all in topic %s; %s. Raise the setting, "+
+		"or create fewer producers", m.Bytes*100/m.Max, most, effect)
 }

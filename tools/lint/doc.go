@@ -24,6 +24,8 @@
 //	purity_test.go     pure packages
 //	calls_test.go      banned calls and imports, each with its replacement
 //	commands_test.go   command lines in messages are quoted
+//	lossy_test.go      a command that can lose records is suggested only where lossy.txt allows it
+//	lossy.txt          those places, each with the state in which the command is suggested
 //	removals_test.go   records are removed with a permit
 //	planted_test.go    planted faults stay out of the released program
 //	budgets_test.go    lengths, parameters, placement of goroutines

@@ -22,6 +22,7 @@ type tree struct {
 	fset     *token.FileSet
 	files    []*file
 	markdown map[string]string // content by path
+	screens  map[string]string // the console's templates and the alert rules, by path
 	exists   func(path string) bool
 	layers   layers
 	counts   counts
@@ -170,7 +171,7 @@ var parsedRepository = sync.OnceValues(func() (*tree, error) { return load(root)
 
 // load parses the repository at root.
 func load(root string) (*tree, error) {
-	t := &tree{fset: token.NewFileSet(), markdown: map[string]string{}}
+	t := &tree{fset: token.NewFileSet(), markdown: map[string]string{}, screens: map[string]string{}}
 	t.exists = func(name string) bool {
 		_, err := os.Stat(filepath.Join(root, name))
 		return err == nil
@@ -215,6 +216,10 @@ func (t *tree) loadDir(root, dir string) error {
 			var text []byte
 			text, err = os.ReadFile(filepath.Join(root, name))
 			t.markdown[name] = string(text)
+		case strings.HasPrefix(name, "internal/") && strings.HasSuffix(name, ".html"), name == "deploy/prometheus/alerts.yml":
+			var text []byte
+			text, err = os.ReadFile(filepath.Join(root, name))
+			t.screens[name] = string(text)
 		}
 		if err != nil {
 			return err

@@ -122,8 +122,7 @@ func (f *restoreWait) write(p *page, asked restore.Request) {
 		f.seen.Number, units.Plural(f.seen.Topics, "topic"),
 		units.Plural(f.seen.Groups, "group"))
 	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", units.Duration(f.plan.Hold(f.seen)))
-	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
-	p.Line("or delete.retention.ms if it is compacted.")
+	p.Line("Lowering a topic's retention.ms or delete.retention.ms ends that wait, even if records are still unread.")
 	suggestCheck(p, f.plan)
 	switch {
 	case f.plan.Attached() > 0:

@@ -26,8 +26,6 @@ func writeRedeliveries(p *page, list ...mirrorsource.Redelivery) {
 		if r.History > 0 {
 			p.Line("warning: group %s has no offset in %s, and reads up to %s there from the start", r.Group,
 				display.SomeNames(r.HistoryIn), units.Plural(r.History, "old record"))
-			p.Line("  If those records are no jobs, skip them before the workers start here: " +
-				"`holdfast group seek GROUP --share --topic TOPIC -p PARTITION --to end`.")
 		}
 	}
 }
@@ -37,8 +35,7 @@ func writeRedeliveries(p *page, list ...mirrorsource.Redelivery) {
 func writeRedeliveriesFromSource(p *page, list ...mirrorsource.Redelivery) {
 	writeRedeliveries(p, list...)
 	if slices.ContainsFunc(list, func(r mirrorsource.Redelivery) bool { return r.Finished > 0 }) {
-		p.Line("Kafka's start offsets can stay below finished jobs, even at a lag of 0. If the producers have stopped and the lag " +
-			"is 0, run this at the source before the group moves: `holdfast group seek GROUP --share --topic TOPIC -p PARTITION --to end`.")
+		p.Line("Kafka's start offsets can stay below finished jobs, even at a lag of 0.")
 	}
 }
 

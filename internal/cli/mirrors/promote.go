@@ -316,8 +316,7 @@ func (o *promoteRun) writeResult(p *page, plan cutover.PromotionPlan, shown []cu
 	}
 	if len(plan.Held) > 0 {
 		p.Line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
-		p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
-		p.Line("or delete.retention.ms if it is compacted.")
+		p.Line("Lowering a topic's retention.ms or delete.retention.ms ends that wait, even if records are still unread.")
 	}
 }
 

@@ -48,8 +48,8 @@ var (
 		Remedy:  "If it is tiered, raise its `remote.fetch.max.wait.ms`. If it is compacted, write one more record."})
 	SourceTransactionOpen = mirrors.declare(Kind{Code: "source-transaction-open", Severity: Warning,
 		Lines:   []string{"waiting for a transaction at the source"},
-		Meaning: "Only committed records are copied.",
-		Remedy:  "End the transaction."})
+		Meaning: "Only committed records are copied, and a transaction has been open for 15 minutes.",
+		Remedy:  "Check that its producer runs."})
 	MirrorNameTaken = mirrors.declare(Kind{Code: "mirror-name-taken", Severity: Problem, Lines: []string{"left out (...)"},
 		Meaning: "With `name-taken`, a local topic has the source topic's name.",
 		Remedy: "Change the pattern of topics to mirror, or delete the local topic unless you [keep it for a " +

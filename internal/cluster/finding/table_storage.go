@@ -93,7 +93,7 @@ var (
 		Remedy:  "Start new brokers."})
 	DeletedTopicsIncomplete = partitions.declare(Kind{Code: "deleted-topics-incomplete", Severity: Warning, Check: "deleted topics",
 		Meaning: "These topics might lack records if undeleted now.",
-		Remedy:  "Start the brokers that are down, or purge the topics."})
+		Remedy:  "Start the brokers that are down. If a replica is damaged and nobody needs the topic, purge it."})
 )
 
 // These kinds are in the section "Reassignments".

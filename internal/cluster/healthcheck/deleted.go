@@ -11,7 +11,7 @@ import (
 // deletedAdvice ends every message about deleted topics. No client needs a deleted topic, so its problems are only
 // warnings and do not block a restart.
 
-const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
+const deletedAdvice = "`holdfast topic list --deleted` shows them"
 
 // DeletedReplicas warns about deleted topics with leaderless or under-replicated partitions.
 func DeletedReplicas(image *meta.Image) (c finding.Finding) {
@@ -48,7 +48,8 @@ func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) (c findi
 	if len(places) > 0 {
 		slices.Sort(places)
 		c = finding.DeletedTopicsIncomplete.Newf(
-			"these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s",
+			"these replicas do not open or are damaged, so an undelete may not bring back every record: %s. %s; "+
+				"`holdfast topic purge` gives up one that nobody needs",
 			ListNames(slices.Compact(places)), deletedAdvice)
 	}
 	return c

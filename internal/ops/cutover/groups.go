@@ -82,8 +82,7 @@ var changeTexts = map[ChangeKind]string{
 	Diverged:    "offset %d becomes %d, because the two sides may have different records between them",
 	Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
 		"skips those that took their place: to be sure, `group seek` it to the start",
-	Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d. " +
-		"To skip these records, `group seek` it before its consumers start",
+	Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d",
 }
 
 // String describes the change in one line.

@@ -116,7 +116,7 @@ var fixes = map[mirrorsource.Cause]string{
 	failback.Expires:    "Raise that setting of the topic at the source",
 	failback.Trimmed:    "This cluster still has them. Keep the topic here",
 	failback.Unfit:      "Change that at the source",
-	failback.Unread:     "Let the group read them here first, or give them up with `holdfast group seek`",
+	failback.Unread:     "Let the group read them here first",
 	failback.Undecided:  "Stop the producers here; `holdfast txn list` names the open transactions, and --wait waits longer",
 	failback.GroupUnfit: "Put that right, or delete the group here if nobody needs it",
 

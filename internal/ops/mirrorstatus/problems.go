@@ -13,6 +13,10 @@ import (
 	"holdfast/internal/platform/units"
 )
 
+// longTransactionWait is how long a mirror waits for a transaction at the source before health warns. Flink keeps a
+// transaction open between checkpoints. The mirror does not know its timeout, so this is Kafka's default limit.
+const longTransactionWait = 15 * time.Minute
+
 // These causes are not reported by any broker. This package derives them from a link's status.
 const (
 	Unanswered      mirrorsource.Cause = "unanswered" // a local leader or the controller did not reply
@@ -129,7 +133,7 @@ func partitionFinding(p mirrorcall.Progress) occurrence {
 		return occurrence{kind: finding.MirrorPaused, severity: severityAfter(p.Stopped), cause: why.Cause,
 			predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail:    fmt.Sprintf("%s; nothing was copied for %s", why.Text, units.Duration(p.Stopped.Round(time.Second)))}
-	case p.Blocked >= mirrorcall.GracePeriod: // shorter waits for a transaction are normal
+	case p.Blocked >= longTransactionWait:
 		return occurrence{kind: finding.SourceTransactionOpen, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, units.Duration(p.Blocked))}
 	}

@@ -15,7 +15,6 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/sharesettings"
-	"holdfast/internal/platform/shell"
 )
 
 // Offsets maps a topic and a partition number to an offset.
@@ -58,7 +57,7 @@ func (s GroupOffsetState) AsShare(ctx context.Context, adm *kadm.Client) (GroupO
 	}
 	if s.Exists {
 		return s, failure.WithFix(fmt.Errorf("group %s is not a share group", display.Clean(s.Group)),
-			"A name belongs to one type of group. Choose another, or free this one with `%s`.", shell.Holdfast("group delete", s.Group))
+			"A name belongs to one type of group. Choose another name.")
 	}
 	if _, err := sharesettings.Describe(ctx, adm, s.Group); sharesettings.IsUnsupported(err) {
 		return s, failure.WithFix(errors.New("this cluster has no share groups yet"),
