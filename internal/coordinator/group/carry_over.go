@@ -24,6 +24,9 @@ const (
 	// anyMember is a pseudo connection name in carryOverTracker.fetchers. It records that some client fetched the
 	// offset while members subscribed to the topic. No real connection has this name.
 	anyMember = "a member"
+	// afterRebalance is another pseudo connection name. It records that some client fetched the offset in a recreated
+	// topic while members subscribed to it, and after the group had rebalanced since its commit in the earlier topic.
+	afterRebalance = "after a rebalance"
 )
 
 // carryOverTracker holds the state for detecting consumers that carry an old position over to a truncated log or a
@@ -149,8 +152,12 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 
 func (m *Machine) noteOffsetFetch(g *group, conn, topic string, id kafka.TopicIDPartition) {
 	c, _ := g.stored(id)
-	if _, remade := m.predecessor(g, topic, id); c.reusedFrom.isSet() || remade {
+	before, remade := m.predecessor(g, topic, id)
+	if c.reusedFrom.isSet() || remade {
 		m.restarts.noteFetcher(g.name, id, conn)
+	}
+	if remade && g.hasMembersIn(topic) && !g.isStableSince(before.at) {
+		m.restarts.noteFetcher(g.name, id, afterRebalance)
 	}
 	log, _ := m.logOf(id)
 	if c.reusedFrom.isSet() && log.IsCopy && !log.IsUndeleted && g.hasMembersIn(topic) {
@@ -207,14 +214,18 @@ func (o *operation) markPreUndelete(g *group, key kafka.TopicPartition, topic st
 
 // comesFromPredecessor reports whether e, the first commit under a topic's name, may be a position that the
 // consumer carried over from an earlier topic with the same name.
-func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bool {
+func (m *Machine) comesFromPredecessor(g *group, r *CommitRequest, e *offsetEntry) bool {
 	before, found := m.predecessor(g, e.topic, e.id())
-	if !found || conn == "" || e.value.offset <= g.restartOffset(e.id()) {
+	if !found || r.Connection == "" || e.value.offset <= g.restartOffset(e.id()) {
 		return false
 	}
 	// An OffsetFetch proves a restart only if the group has rebalanced since the old commit. Without a rebalance,
 	// the consumer has merely read the offset, as committed() does.
-	if m.restarts.hasFetched(g.name, e.id(), conn) && !g.isStableSince(before.at) {
+	if m.restarts.hasFetched(g.name, e.id(), r.Connection) && !g.isStableSince(before.at) {
+		return false
+	}
+	// A transactional commit arrives on the producer's connection, which fetches no offsets.
+	if r.isInTransaction && r.Generation >= 0 && m.restarts.hasFetched(g.name, e.id(), afterRebalance) {
 		return false
 	}
 	// A client that tracks leader epochs validates its position (KIP-320), so a higher epoch shows that it has
@@ -259,7 +270,7 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.beganAtOffset(g, r, e.id()) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
-	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.mayHaveStartedAtEnd(g, &e) {
+	if o.comesFromPredecessor(g, r, &e) || conn != "" && o.mayHaveStartedAtEnd(g, &e) {
 		from = g.restartOffset(e.id())
 	}
 	if from < e.value.offset {
@@ -290,7 +301,7 @@ func (o *operation) restartInRecreated(g *group, r *CommitRequest) (restarted bo
 			p := &t.Partitions[i]
 			key := kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 			e := offsetEntry{key, t.Topic, o.commitOf(r, t.TopicID, p)}
-			if !o.comesFromPredecessor(g, r.Connection, &e) {
+			if !o.comesFromPredecessor(g, r, &e) {
 				continue
 			}
 			o.restarts.noteReplaced(g, key, t.TopicID)

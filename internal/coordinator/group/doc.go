@@ -120,6 +120,7 @@
 //	pending.go       offsets of open transactions
 //	positions.go  how far a group has released partitions
 //	missed.go        gaps: what groups have missed; missed_calls.go has the requests, missed_codec.go the record
+//	missed_held.go   gaps that wait for a transaction's marker
 //	offset_keys.go   under which key an offset lies; deleted topics
 //	truncation.go    offsets whose log has lost records
 //	carry_over.go    consumers that carry a position over into another log

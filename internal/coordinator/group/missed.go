@@ -21,6 +21,9 @@ const (
 	// missedRoom is the memory limit, in bytes, for the gaps of one state machine. Gaps do not count towards
 	// Weight, so they never cause an offset commit to be rejected.
 	missedRoom = 4 << 20
+	// missedRoomInUse is the higher limit for a group that has members in the topic or that the topic waits for, so
+	// that abandoned groups cannot crowd out the gaps that raise a warning.
+	missedRoomInUse = 2 * missedRoom
 	// historyWeight is the memory of one gapHistory with all its gaps, and countedWeight that of one entry of
 	// gapHistory.countedTo. Both are in bytes.
 	historyWeight, countedWeight = 1536, 32
@@ -141,6 +144,7 @@ func (k missedKey) weight(h *gapHistory) int64 {
 type missed struct {
 	of      map[string]map[kafka.TopicID]*gapHistory
 	unsaved map[missedKey]struct{} // the histories that have changed since they were written to the log
+	held    map[missedKey]map[kafka.PartitionIndex]heldGap
 	weight  int64
 	// found counts the missed offsets since the last TakeMissedCount, including gaps that were not stored for lack
 	// of memory.
@@ -148,7 +152,8 @@ type missed struct {
 }
 
 func newMissed() missed {
-	return missed{of: map[string]map[kafka.TopicID]*gapHistory{}, unsaved: map[missedKey]struct{}{}}
+	return missed{of: map[string]map[kafka.TopicID]*gapHistory{}, unsaved: map[missedKey]struct{}{},
+		held: map[missedKey]map[kafka.PartitionIndex]heldGap{}}
 }
 
 func (s *missed) get(k missedKey) *gapHistory { return s.of[k.group][k.topic] }
@@ -183,7 +188,7 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	h := s.get(k)
 	if h == nil {
 		h = &gapHistory{}
-		if s.weight+k.weight(h) > min(room, missedRoom) {
+		if s.weight+k.weight(h) > room {
 			s.found += int64(x.to - x.from)
 			return
 		}
@@ -263,7 +268,7 @@ func (o *operation) saveMissed() {
 		if o.full() {
 			return
 		}
-		o.record(encodeMissedKey(k), encodeHistory(o.missed.get(k)))
+		o.record(encodeMissedKey(k), encodeHistory(o.missed.stored(k)))
 		delete(o.missed.unsaved, k)
 	}
 }

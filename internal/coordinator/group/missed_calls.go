@@ -52,7 +52,10 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, sk
 		// since.
 		from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p))
 		newGap := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
-		if newGap.from < newGap.to && !m.missed.get(k).hasLoss(newGap) {
+		if newGap.from >= newGap.to || m.missed.get(k).hasLoss(newGap) {
+			continue
+		}
+		if !m.missed.hold(k, newGap, m.groups[found.group].pendingIn(kafka.TopicIDPartition{TopicID: x.TopicID, Partition: p})) {
 			o.addGap(k, newGap, found.committed)
 		}
 	}
@@ -116,7 +119,18 @@ func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 	if x.cause == wire.MissedByLoss { // consumers read across lost records without an offset reset, so nothing is skipped
 		x.skippedTo = x.to
 	}
-	o.missed.add(k, x, committed, o.limit.Offsets-o.weight.Offsets)
+	room := min(missedRoom, o.limit.Offsets-o.weight.Offsets)
+	if isNamed, hasMembers := o.useOf(k.group, o.topicState(k.topic)); isNamed || hasMembers {
+		room = missedRoomInUse
+	}
+	o.missed.add(k, x, committed, room)
+}
+
+// useOf reports whether the topic lists the group in retention.groups, and whether members of the group subscribe to
+// the topic.
+func (m *Machine) useOf(group string, topic TopicState) (isNamed, hasMembers bool) {
+	g := m.groups[group]
+	return topic.ListsGroup != nil && topic.ListsGroup(group), g != nil && g.hasMembersIn(topic.Name)
 }
 
 // UnreadRange is the range of offsets [From, To) that a group had not read when its committed offset,
@@ -168,15 +182,18 @@ func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupM
 		if s.Name == "" || s.Deleted {
 			continue
 		}
-		t := wire.DescribeGroupsResponseGroupMissed{Topic: s.Name, TopicID: id, Total: h.total}
-		for _, x := range h.gaps {
-			t.Gaps = append(t.Gaps, wire.DescribeGroupsResponseGroupMissedGap{Partition: int32(x.partition),
-				From: int64(x.from), To: int64(x.to), Timestamp: int64(x.at), Cause: int8(x.cause),
-				SkippedFrom: int64(x.skippedFrom()), SkippedTo: int64(x.skippedTo)})
-		}
-		list = append(list, t)
+		list = append(list, wire.DescribeGroupsResponseGroupMissed{Topic: s.Name, TopicID: id, Total: h.total, Gaps: h.described()})
 	}
 	slices.SortFunc(list, func(a, b wire.DescribeGroupsResponseGroupMissed) int { return cmp.Compare(a.Topic, b.Topic) })
+	return list
+}
+
+func (h *gapHistory) described() []wire.DescribeGroupsResponseGroupMissedGap {
+	list := make([]wire.DescribeGroupsResponseGroupMissedGap, len(h.gaps))
+	for i, x := range h.gaps {
+		list[i] = wire.DescribeGroupsResponseGroupMissedGap{Partition: int32(x.partition), From: int64(x.from), To: int64(x.to),
+			Timestamp: int64(x.at), Cause: int8(x.cause), SkippedFrom: int64(x.skippedFrom()), SkippedTo: int64(x.skippedTo)}
+	}
 	return list
 }
 
@@ -203,6 +220,8 @@ type MissedTotal struct {
 	Group, Topic string
 	Offsets      int64
 	IsNamed      bool // true if the topic lists the group in retention.groups
+	HasMembers   bool // true if members of the group subscribe to the topic
+	Gaps         []wire.DescribeGroupsResponseGroupMissedGap
 }
 
 // AppendMissed appends a MissedTotal for every group and topic with gaps to `all`, in no particular order.
@@ -210,8 +229,9 @@ func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
 			if s := m.topicState(id); s.Name != "" && !s.Deleted {
-				all = append(all, MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, IsNamed: s.ListsGroup != nil &&
-					s.ListsGroup(group)})
+				x := MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, Gaps: h.described()}
+				x.IsNamed, x.HasMembers = m.useOf(group, s)
+				all = append(all, x)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (m *Machine) replayMissed(key, value []byte) error {
 		return &CorruptionError{What: "key", Cause: err}
 	}
 	if value == nil {
-		m.missed.set(k, nil)
+		m.restoreMissed(k, nil)
 		return nil
 	}
 	h, known, err := decodeHistory(value)
@@ -85,7 +85,7 @@ func (m *Machine) replayMissed(key, value []byte) error {
 	case err != nil:
 		return err
 	case known:
-		m.missed.set(k, h)
+		m.restoreMissed(k, h)
 	default:
 		m.skipped++
 	}

@@ -32,7 +32,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	entries, response := o.writeOffsets(g, &r)
 	for _, e := range entries {
 		g.keep(e.tp, e.value)
-		m.transactions.supersede(g, e.tp)
+		m.supersede(g, e.tp)
 		m.amended.forget(offsetKey{g.name, e.tp})
 		if !e.value.reusedFrom.isSet() {
 			m.restarts.forget(g.name, e.id())
@@ -264,7 +264,7 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	if cause == TopicDeleted {
 		o.restarts.notePurged(g.name, tp, offsets[0])
 	}
-	o.transactions.supersede(g, tp)
+	o.supersede(g, tp)
 }
 
 // allAt is what a tombstone would delete: the offset of a partition, then the pending ones. t may be nil.

@@ -93,13 +93,22 @@ func (x transactions) remove(g *group, tp kafka.TopicPartition, from, to int) {
 
 // supersede discards all pending offsets of a partition. It is called when a later record for the same key takes
 // effect.
-func (x transactions) supersede(g *group, tp kafka.TopicPartition) {
-	if len(x) == 0 {
+func (m *Machine) supersede(g *group, tp kafka.TopicPartition) {
+	if len(m.transactions) == 0 {
 		return
 	}
 	if n := len(g.offsets[tp.Topic].pendingAt(tp.Partition)); n > 0 {
-		x.remove(g, tp, 0, n)
+		m.discardPending(g, tp, 0, n)
 	}
+}
+
+// discardPending deletes the entries with the indexes [from, to) from the pending offsets of a partition, and records
+// the gap that waited for one of them.
+func (m *Machine) discardPending(g *group, tp kafka.TopicPartition, from, to int) {
+	for _, p := range g.offsets[tp.Topic].pending[tp.Partition][from:to] {
+		m.missed.endPending(g.name, tp.Partition, p, false)
+	}
+	m.transactions.remove(g, tp, from, to)
 }
 
 // applyMarker commits or aborts the pending offsets of a producer id. Like consumers and log compaction, it ignores
@@ -114,9 +123,10 @@ func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
 			if m.loaded { // Skip this during replay, where the state of the gaps comes from the gap records.
 				m.missed.applyCommit(g.name, k.Partition, list[i].committed)
 			}
-			m.transactions.remove(g, k.TopicPartition, 0, i+1)
+			m.missed.endPending(g.name, k.Partition, list[i], true)
+			m.discardPending(g, k.TopicPartition, 0, i+1)
 		} else {
-			m.transactions.remove(g, k.TopicPartition, i, i+1)
+			m.discardPending(g, k.TopicPartition, i, i+1)
 		}
 		m.amended.retry(k)
 		m.settle(g)

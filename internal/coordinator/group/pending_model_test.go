@@ -324,7 +324,7 @@ func hidingPending(m *Machine, do func() Effects) Effects {
 	hidden := map[kafka.TopicPartition][]pendingOffset{}
 	for _, tp := range g.keys() {
 		hidden[tp] = g.offsets[tp.Topic].pendingAt(tp.Partition)
-		m.transactions.supersede(g, tp)
+		m.supersede(g, tp)
 	}
 	e := do()
 	for tp, list := range hidden {

@@ -88,7 +88,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 		if g := m.groups[k.group]; g != nil {
 			m.restarts.noteReplaced(g, tp, kafka.TopicID{}) // a tombstone does not say why, so it may be a purge
 			g.forget(tp)
-			m.transactions.supersede(g, tp)
+			m.supersede(g, tp)
 			m.settle(g)
 		}
 		return nil
@@ -104,7 +104,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 	g := m.make(k.group)
 	m.restarts.noteReplaced(g, tp, c.topicID)
 	g.keep(tp, c)
-	m.transactions.supersede(g, tp)
+	m.supersede(g, tp)
 	return nil
 }
 
@@ -179,6 +179,7 @@ func (g *group) restoreMember(s *saved, from *savedMember) {
 func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	invariant.Check(!m.loaded, "group: loaded twice")
 	m.loaded = true
+	m.missed.found = 0 // an earlier coordinator has counted the gaps that replayed markers released
 	m.nextCheck = now + millis(m.settings.RetentionCheck)
 	o := m.begin(now)
 	m.consumers.load(o)

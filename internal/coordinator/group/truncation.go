@@ -360,6 +360,7 @@ func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, r
 	}
 	s.mustRejoin = s.mustRejoin || s.g.subscribes(topic)
 	s.o.restarts.forget(s.g.name, result.ID)
+	s.o.missed.release(missedKey{s.g.name, c.topicID}, key.Partition, kafka.NoOffset)
 	s.o.missed.rewindCounted(missedKey{s.g.name, c.topicID}, key.Partition, result.End)
 	s.o.missed.capSkipped(missedKey{s.g.name, c.topicID}, key.Partition, result.End)
 	if isBeyond {
