@@ -1,5 +1,7 @@
 # Alerts for Holdfast. docs/guide/alerts.md says how to load them, and what to do about each.
 # They take one scrape job for each cluster, with a name that begins with "holdfast".
+# A rule that stands for a finding of `holdfast cluster health` has no threshold of its own. It reads what the broker has
+# decided, and "for" only delays it.
 groups:
   # Records are gone, or clients cannot work.
   - name: holdfast-critical
@@ -196,25 +198,24 @@ groups:
           summary: "{{ $labels.instance }} has discarded compaction output that did not match the log"
 
       - alert: HoldfastCompactionLate
-        expr: holdfast_cleaner_late_partitions > 0
+        expr: max by (job, instance) (holdfast_findings{alert="HoldfastCompactionLate"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} are growing, because compaction is late or has failed"
+          summary: "Partitions on {{ $labels.instance }} are growing, because compaction is late or has failed"
 
       - alert: HoldfastTransactionLong
-        # Flink keeps a transaction open from one checkpoint to the next.
-        expr: max by (job) (holdfast_transaction_oldest_seconds) > 600
+        expr: max by (job) (holdfast_transactions_long) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A transaction on {{ $labels.job }} has blocked read_committed consumers for {{ $value | humanizeDuration }}"
+          summary: "A transaction on {{ $labels.job }} has used most of its timeout, and blocks read_committed consumers: see holdfast txn list"
 
       - alert: HoldfastTransactionalIDsRunOut
-        expr: max by (job) (holdfast_transactional_id_room_used_ratio) >= 0.5
+        expr: max by (job) (holdfast_findings{alert="HoldfastTransactionalIDsRunOut"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Transactional ids on {{ $labels.job }} take {{ $value | humanizePercentage }} of their memory limit"
+          summary: "Transactional ids on {{ $labels.job }} near their memory limit: see holdfast cluster health"
 
       - alert: HoldfastProducerDropsRecords
         # Anybody who can connect can make the signs that are not authorized. Several brokers may count the same records.
@@ -228,8 +229,7 @@ groups:
             ({{ $labels.kind }}): see holdfast producer list --errors
 
       - alert: HoldfastGroupMissedRecords
-        # The counter also has the gaps for which a coordinator had no room.
-        expr: sum by (job) (holdfast_group_missed_unaccepted) > 0 or sum by (job) (increase(holdfast_group_missed_offsets_total[10m])) > 0
+        expr: max by (job) (holdfast_findings{alert="HoldfastGroupMissedRecords"}) > 0
         labels: {severity: warning}
         annotations:
           summary: "A consumer group on {{ $labels.job }} has missed records: see holdfast doctor"
@@ -268,14 +268,16 @@ groups:
           summary: "Locks of share group {{ $labels.consumergroup }} keep expiring in {{ $labels.topic }}, so its jobs run again"
 
       - alert: HoldfastQueueOld
+        # A timestamp may be an old event time, so the age must also grow with the clock, as it does while the record waits.
         expr: max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds) > 3600
+          and max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds - holdfast_queue_oldest_age_seconds offset 5m) > 240
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Share group {{ $labels.consumergroup }} has not finished a record of {{ $labels.topic }} that is over an hour old"
 
       - alert: HoldfastQueueStuck
-        expr: max by (job, consumergroup, topic) (holdfast_queue_stuck_partitions + holdfast_queue_unknown_partitions) > 0
+        expr: max by (job, consumergroup, topic) (holdfast_queue_stuck_partitions) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -318,20 +320,22 @@ groups:
 
       - alert: HoldfastBackupUnsound
         expr: max by (job) (holdfast_archive_sound_point_age_seconds - holdfast_archive_sound_point_age_max_seconds) > 0
+          unless max by (job) (holdfast_archive_unread_points) == 0
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "The newest verified restore point of {{ $labels.job }} is too old: see holdfast archive status"
 
       - alert: HoldfastBackupDamaged
-        expr: max by (job) (holdfast_archive_damaged_objects - min_over_time(holdfast_archive_damaged_objects[1h])) > 0
+        expr: max by (job) (holdfast_archive_damaged_objects) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The backup storage of {{ $labels.job }} has damaged objects: see holdfast archive list"
 
       - alert: HoldfastBackupStoreFails
-        expr: holdfast_archive_store_failing_seconds > 600
+        expr: holdfast_archive_store_failing_seconds > 0
+        for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot use the backup storage: see holdfast archive check"
@@ -358,10 +362,10 @@ groups:
           summary: "A tiered partition on {{ $labels.instance }} nears its size limit: see holdfast cluster health"
 
       - alert: HoldfastCertificateExpires
-        expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
+        expr: max by (job, instance) (holdfast_findings{alert="HoldfastCertificateExpires"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A certificate or CA of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
+          summary: "A certificate or CA on {{ $labels.instance }} has expired, or is overdue for renewal: see holdfast cluster health"
 
       - alert: HoldfastOpenFiles
         expr: process_open_fds{job=~"holdfast.*"} / process_max_fds > 0.8
@@ -371,11 +375,11 @@ groups:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit of open files"
 
       - alert: HoldfastManyConnections
-        expr: holdfast_connections / (holdfast_connections_max > 0) > 0.8
+        expr: max by (job, instance) (holdfast_findings{alert="HoldfastManyConnections"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its connection limit: see holdfast cluster connections"
+          summary: "{{ $labels.instance }} is at or near a limit of connections: see holdfast cluster connections"
 
       - alert: HoldfastConnectionsRefused
         expr: increase(holdfast_connections_refused_total[10m]) > 0
@@ -384,14 +388,16 @@ groups:
           summary: "{{ $labels.instance }} refuses connections because of a limit"
 
       - alert: HoldfastManyProducers
-        expr: holdfast_producer_state_bytes > holdfast_producer_state_max_bytes / 2
+        expr: max by (job, instance) (holdfast_findings{alert="HoldfastManyProducers"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Producer state uses more than half of producer.state.max.bytes on {{ $labels.instance }}: see holdfast cluster health"
 
       - alert: HoldfastAuditEventsLost
-        expr: increase(holdfast_audit_lost_events_total[10m]) > 0
+        # The counter has the events that were lost between two scrapes.
+        expr: max by (job, instance) (holdfast_findings{alert="HoldfastAuditEventsLost"}) > 0
+          or max by (job, instance) (increase(holdfast_audit_lost_events_total[10m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} could not write events to its audit log"

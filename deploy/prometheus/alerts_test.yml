@@ -157,19 +157,83 @@ tests:
             exp_annotations: {summary: "A producer on holdfast has dropped records (lost): see holdfast producer list --errors"}
       - {eval_time: 8m, alertname: HoldfastProducerDropsRecords}
 
-  - name: missed records are one alert until they are accepted, also where only the counter has them
+  - name: missed records are quiet while the group is away, and one alert from its return until they are accepted
     interval: 1m
     input_series:
       - {series: 'holdfast_group_missed_unaccepted{job="holdfast",instance="a",consumergroup="billing",topic="orders"}', values: _ 9x20 stale}
-      - {series: 'holdfast_group_missed_offsets_total{job="holdfast",instance="a"}', values: 0 9x28 12x5}
+      - {series: 'holdfast_group_missed_offsets_total{job="holdfast",instance="a"}', values: 0 9x28}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="missed-records",severity="warning",alert="HoldfastGroupMissedRecords"}', values: _x10 1x10 stale}
     alert_rule_test:
+      - {eval_time: 5m, alertname: HoldfastGroupMissedRecords}
       - eval_time: 20m
         alertname: HoldfastGroupMissedRecords
-        exp_alerts: &missed
+        exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
             exp_annotations: {summary: "A consumer group on holdfast has missed records: see holdfast doctor"}
       - {eval_time: 25m, alertname: HoldfastGroupMissedRecords}
-      - {eval_time: 32m, alertname: HoldfastGroupMissedRecords, exp_alerts: *missed}
+
+  - name: a certificate with three of its seven days left is quiet, and one that the broker finds overdue is not
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_certificate_expiry_time_seconds{job="holdfast",instance="a",listener="SSL"}', values: 259200x10}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="certificate-expires",severity="warning",alert="HoldfastCertificateExpires"}', values: _x6 1x4}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HoldfastCertificateExpires}
+      - eval_time: 7m
+        alertname: HoldfastCertificateExpires
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "A certificate or CA on a has expired, or is overdue for renewal: see holdfast cluster health"}
+
+  - name: an old transaction warns only near its own timeout
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_transaction_oldest_seconds{job="holdfast",instance="a"}', values: 0+60x60}
+      - {series: 'holdfast_transactions_long{job="holdfast",instance="a"}', values: 0x47 1x12}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: HoldfastTransactionLong}
+      - eval_time: 50m
+        alertname: HoldfastTransactionLong
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "A transaction on holdfast has used most of its timeout, and blocks read_committed consumers: see holdfast txn list"}
+
+  - name: lost audit events are one alert, which lasts as long as the log cannot be written
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_audit_lost_events_total{job="holdfast",instance="a"}', values: 0 3x40}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="audit-log-unwritable",severity="warning",alert="HoldfastAuditEventsLost"}', values: _ 1x20 stale}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastAuditEventsLost
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "a could not write events to its audit log"}
+      - eval_time: 20m
+        alertname: HoldfastAuditEventsLost
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "a could not write events to its audit log"}
+      - {eval_time: 25m, alertname: HoldfastAuditEventsLost}
+
+  - name: late compaction and many transactional ids warn when they last
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="compaction-late",severity="warning",alert="HoldfastCompactionLate"}', values: 1x40}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="many-transactional-ids",severity="warning",alert="HoldfastTransactionalIDsRunOut"}', values: 1x40}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HoldfastCompactionLate}
+      - {eval_time: 5m, alertname: HoldfastTransactionalIDsRunOut}
+      - eval_time: 35m
+        alertname: HoldfastCompactionLate
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "Partitions on a are growing, because compaction is late or has failed"}
+      - eval_time: 35m
+        alertname: HoldfastTransactionalIDsRunOut
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "Transactional ids on holdfast near their memory limit: see holdfast cluster health"}
 
   - name: a rebalance storm warns for as long as the coordinator reports it
     interval: 1m
@@ -234,10 +298,11 @@ tests:
             exp_annotations: {summary: "Locks of share group slow keep expiring in jobs, so its jobs run again"}
       - {eval_time: 55m, alertname: HoldfastQueueLocksExpire}
 
-  - name: an old job and a stuck queue warn when they last
+  - name: a waiting job and a stuck queue warn when they last, and old event times do not
     interval: 1m
     input_series:
       - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 3000+60x30 0x5}
+      - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="replay",topic="events"}', values: 90000x35}
       - {series: 'holdfast_queue_stuck_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0 1 1 0x6 2x10 0x15}
       - {series: 'holdfast_queue_unknown_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0x24 1x11}
     alert_rule_test:
@@ -255,11 +320,7 @@ tests:
           - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
             exp_annotations: {summary: "Share group workers is stuck in jobs: see holdfast group describe"}
       - {eval_time: 23m, alertname: HoldfastQueueStuck}
-      - eval_time: 33m
-        alertname: HoldfastQueueStuck
-        exp_alerts:
-          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
-            exp_annotations: {summary: "Share group workers is stuck in jobs: see holdfast group describe"}
+      - {eval_time: 33m, alertname: HoldfastQueueStuck}
 
   - name: a topic that waits for a group warns after an hour, and is critical when it refuses writes
     interval: 1m
@@ -283,23 +344,21 @@ tests:
   - name: many connections warn before new ones are refused
     interval: 1m
     input_series:
-      - {series: 'holdfast_connections{job="holdfast",instance="a"}', values: 40x15 90x15}
-      - {series: 'holdfast_connections_max{job="holdfast",instance="a"}', values: 100x31}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="many-connections",severity="warning",alert="HoldfastManyConnections"}', values: _x16 1x15}
     alert_rule_test:
-      - {eval_time: 15m, alertname: HoldfastManyConnections}
+      - {eval_time: 20m, alertname: HoldfastManyConnections}
       - eval_time: 28m
         alertname: HoldfastManyConnections
         exp_alerts:
           - exp_labels: {job: holdfast, instance: a, severity: warning}
-            exp_annotations: {summary: "a uses 90% of its connection limit: see holdfast cluster connections"}
+            exp_annotations: {summary: "a is at or near a limit of connections: see holdfast cluster connections"}
 
   - name: many producers warn before new ones wait
     interval: 1m
     input_series:
-      - {series: 'holdfast_producer_state_bytes{job="holdfast",instance="a"}', values: 40x15 60x15}
-      - {series: 'holdfast_producer_state_max_bytes{job="holdfast",instance="a"}', values: 100x31}
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="producer-memory",severity="warning",alert="HoldfastManyProducers"}', values: _x16 1x15}
     alert_rule_test:
-      - {eval_time: 15m, alertname: HoldfastManyProducers}
+      - {eval_time: 20m, alertname: HoldfastManyProducers}
       - eval_time: 28m
         alertname: HoldfastManyProducers
         exp_alerts:
@@ -357,7 +416,8 @@ tests:
       - {series: 'holdfast_archive_store_failing_seconds{job="holdfast",instance="a"}', values: 0 60 120 0x30 60+60x30}
       - {series: 'holdfast_archive_sound_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x130}
       - {series: 'holdfast_archive_sound_point_age_max_seconds{job="holdfast",instance="a"}', values: 3660x130}
-      - {series: 'holdfast_archive_damaged_objects{job="holdfast",instance="a"}', values: 0x10 2x120}
+      - {series: 'holdfast_archive_damaged_objects{job="holdfast",instance="a"}', values: 0x10 2x78 0x40}
+      - {series: 'holdfast_archive_unread_points{job="holdfast",instance="a"}', values: 3x126 0x3}
     alert_rule_test:
       - {eval_time: 100m, alertname: HoldfastBackupUnsound}
       - eval_time: 125m
@@ -365,13 +425,14 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
             exp_annotations: {summary: "The newest verified restore point of holdfast is too old: see holdfast archive status"}
+      - {eval_time: 129m, alertname: HoldfastBackupUnsound}
       - {eval_time: 5m, alertname: HoldfastBackupDamaged}
-      - eval_time: 20m
+      - eval_time: 80m
         alertname: HoldfastBackupDamaged
         exp_alerts:
           - exp_labels: {job: holdfast, severity: warning}
             exp_annotations: {summary: "The backup storage of holdfast has damaged objects: see holdfast archive list"}
-      - {eval_time: 80m, alertname: HoldfastBackupDamaged}
+      - {eval_time: 95m, alertname: HoldfastBackupDamaged}
       - {eval_time: 31m, alertname: HoldfastBackupStale}
       - eval_time: 50m
         alertname: HoldfastBackupStale

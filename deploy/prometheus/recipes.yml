@@ -2,7 +2,7 @@
 groups:
   - name: holdfast-recipes
     rules:
-      # Leaves throw-away groups out.
+      # Also fires for groups that have not returned, except for the named throw-away groups.
       - alert: HoldfastGroupMissedRecords
         expr: >
           sum by (job) (holdfast_group_missed_unaccepted{consumergroup!~"console-consumer-.*|load-test"}) > 0

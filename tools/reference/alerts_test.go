@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/ops/archivestatus"
 )
 
 const (
@@ -47,6 +50,64 @@ func TestAlerts_CoverEveryFindingOfABroker(t *testing.T) {
 	for k := range finding.Kinds {
 		if k.Alert != "" && !slices.Contains(rules, k.Alert) {
 			t.Errorf("%s names %s, which %s lacks", k, k.Alert, alertRules)
+		}
+	}
+}
+
+// decidedElsewhere has the rules that stand for a finding of a broker, but read a metric other than holdfast_findings,
+// mostly for its labels. The broker sets that metric from the same state as the finding.
+var decidedElsewhere = map[string]string{
+	"HoldfastRecordsLost": "holdfast_losses_unaccepted", "HoldfastTailSetAside": "holdfast_tails_unaccepted",
+	"HoldfastDiskFailed": "holdfast_storage_failed", "HoldfastDiskFull": "holdfast_storage_full",
+	"HoldfastDiskHangs": "holdfast_disk_hanging", "HoldfastBrokerDemoted": "holdfast_broker_demoted",
+	"HoldfastPartitionsUnopened": "holdfast_unopened_partitions", "HoldfastCorruption": "holdfast_corrupt_segments",
+	"HoldfastUnderReplicated":     "kafka_server_replicamanager_underreplicatedpartitions",
+	"HoldfastUnreadRefusesWrites": "holdfast_unread_refusing_partitions", "HoldfastRetentionWaits": "holdfast_unread_kept_bytes",
+	"HoldfastTransactionInDoubt": "holdfast_transactions_in_doubt", "HoldfastTransactionStuck": "holdfast_transactions_stuck",
+	"HoldfastTransactionLong": "holdfast_transactions_long", "HoldfastTransactionsRefused": "holdfast_transaction_coordinators_refusing",
+	"HoldfastRebalanceStorm": "holdfast_group_rebalance_storm", "HoldfastQueueStuck": "holdfast_queue_stuck_partitions",
+}
+
+// ownThresholds has the rules that stand for no finding, and so decide by themselves.
+var ownThresholds = []string{"HoldfastDiskSlow", "HoldfastDiskFilling", "HoldfastOpenFiles", "HoldfastQueueOld"}
+
+// ruleExpressions returns the expression of each alert rule, joined into one line.
+func ruleExpressions(t *testing.T) map[string]string {
+	all := map[string]string{}
+	for _, m := range regexp.MustCompile(`- alert: (\w+)\n(?: +#.*\n)* +expr: (.*(?:\n {10}.*)*)`).FindAllStringSubmatch(read(t, alertRules), -1) {
+		all[m[1]] = strings.Join(strings.Fields(m[2]), " ")
+	}
+	return all
+}
+
+func TestAlerts_FireOnWhatTheFindingsCodeHasDecided(t *testing.T) {
+	all := ruleExpressions(t)
+	for k := range finding.Kinds {
+		if k.Alert == "" {
+			continue
+		}
+		metric := cmp.Or(decidedElsewhere[k.Alert], fmt.Sprintf("holdfast_findings{alert=%q}", k.Alert))
+		if !strings.Contains(all[k.Alert], metric) || slices.Contains(ownThresholds, k.Alert) {
+			t.Errorf("%s stands for %s, so it must fire on %s alone: %s", k.Alert, k, metric, all[k.Alert])
+		}
+	}
+}
+
+// A threshold that a rule repeats drifts away from the one in the code.
+func TestAlerts_RepeatNoThreshold(t *testing.T) {
+	all := ruleExpressions(t)
+	if rules := found(`- alert: (\w+)`, read(t, alertRules)); len(all) != len(rules) {
+		t.Fatalf("%d expressions for %d rules", len(all), len(rules))
+	}
+	for name, expression := range all {
+		allowed := []string{"> 0", "== 0", "== 1"}
+		if name == "HoldfastTieredPartitionLarge" { // the client decides this finding, so no metric has the result
+			allowed = []string{fmt.Sprint(">= ", archivestatus.FillWarning)}
+		}
+		for _, number := range found(`((?:[<>=]=?|[*/]) [0-9.]+)`, expression) {
+			if !slices.Contains(allowed, number) && !slices.Contains(ownThresholds, name) {
+				t.Errorf("%s has the threshold %q. Let the code of its finding decide, and fire on the result", name, number)
+			}
 		}
 	}
 }

@@ -117,7 +117,7 @@ var (
 		Meaning: "Most brokers cannot reach this one.",
 		Remedy:  "Check its firewall and MTU."})
 	HoldsWeakAcks = network.declare(Kind{Code: "holds-weak-acks", Severity: Problem,
-		Check: "leaders", Cause: "holds-weak-acks", Alert: "HoldfastLinkBroken",
+		Check: "leaders", Cause: "holds-weak-acks",
 		Meaning: "A leader is cut off from its followers.",
 		Remedy: "Repair the network, or [force a new leader, which loses " +
 			"records](../guide/disks.md#when-an-isolated-leader-is-not-replaced)."})

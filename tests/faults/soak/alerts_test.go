@@ -17,9 +17,11 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
-// trueAlert must fire, because the test certificate is valid for only a day. This proves that the alert rules are
-// evaluated.
-const trueAlert = "HoldfastCertificateExpires"
+// trueAlert is appended to the shipped rules, and always fires. This proves that they are evaluated.
+const (
+	trueAlert = "Watchdog"
+	trueRule  = "      - {alert: " + trueAlert + ", expr: holdfast_ready == 1}\n"
+)
 
 // machineAlerts concern a disk that the test shares with other programs. The test cannot tell whether they are
 // false alarms, so it only reports them.
@@ -48,7 +50,10 @@ func targets(h sites.Holdfast) string {
 
 func (s *stage) startPrometheus() prometheus {
 	p, dir := prometheus{s, s.freeAddress()}, rig.TempDir(s.t)
-	config, rules := filepath.Join(dir, "prometheus.yml"), filepath.Join(rig.Root(), "deploy", "prometheus", "alerts.yml")
+	config, rules := filepath.Join(dir, "prometheus.yml"), filepath.Join(dir, "alerts.yml")
+	shipped, err := os.ReadFile(filepath.Join(rig.Root(), "deploy", "prometheus", "alerts.yml"))
+	s.must(err)
+	s.must(os.WriteFile(rules, append(shipped, trueRule...), 0o600))
 	text := fmt.Appendf(nil, prometheusConfig, rules, rig.User, rig.Password, targets(s.source), targets(s.standby))
 	s.must(os.WriteFile(config, text, 0o600))
 	process, err := rig.Start(rig.Command{Path: stores.Program(s.t, "prometheus", "2.34", "prometheus"), Log: filepath.Join(dir, "log"),
@@ -117,5 +122,5 @@ func (p prometheus) judge() string {
 		p.t.Errorf("%s has not fired, so the silence of the other rules shows nothing", trueAlert)
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("of %d alerts, with a certificate for one day, these fired: %s", rules, strings.Join(slices.Compact(names), ", "))
+	return fmt.Sprintf("of %d alerts, these fired: %s", rules, strings.Join(slices.Compact(names), ", "))
 }
