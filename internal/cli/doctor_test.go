@@ -39,14 +39,14 @@ type doctorsFinding struct {
 	Commands []string
 }
 
-// findings returns the doctor's findings for a topic, except those caused by the test setup (a single host,
-// temporary directories).
+// findings returns the doctor's findings and advice for a topic, except those caused by the test setup (a single host,
+// temporary directories, no idempotence).
 func (p cliCluster) findings(topic string) (list []doctorsFinding, ok bool) {
 	var report struct {
 		Unknown []string
 		Topics  []struct {
-			Findings []doctorsFinding
-			Unknown  []string
+			Findings, Advice []doctorsFinding
+			Unknown          []string
 		}
 	}
 	r := p.run("doctor -O json -t " + topic)
@@ -54,8 +54,8 @@ func (p cliCluster) findings(topic string) (list []doctorsFinding, ok bool) {
 		p.t.Logf("%s%s", r.out, r.err)
 		return nil, false
 	}
-	return slices.DeleteFunc(report.Topics[0].Findings, func(f doctorsFinding) bool {
-		return f.Cause == "same-host" || f.Cause == "temporary-directories"
+	return slices.DeleteFunc(append(report.Topics[0].Findings, report.Topics[0].Advice...), func(f doctorsFinding) bool {
+		return f.Cause == "same-host" || f.Cause == "temporary-directories" || f.Cause == "no-idempotence"
 	}), true
 }
 

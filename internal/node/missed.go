@@ -2,6 +2,7 @@ package node
 
 import (
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
 )
@@ -26,16 +27,19 @@ func (n *Node) fillUnread(v *admin.View) {
 	v.Unread.MissedCount = n.coord.MissedCount()
 }
 
-// missedChecks returns health warnings about groups that missed records because the records were deleted unread. It
-// covers only groups listed in retention.groups: other groups have no retention guarantee, and every abandoned
-// group would add a warning.
+// missedChecks returns health warnings about groups that have missed records. It omits groups that may be abandoned.
 func (n *Node) missedChecks() (list []finding.Finding) {
 	for _, x := range n.coord.Missed() {
-		if x.IsNamed && len(list) < maxUnreadChecks {
-			list = append(list, finding.MissedRecords.Newf(
-				"group %q, which retention.groups names, has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
-				x.Group, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group)))
+		use := healthcheck.GroupUse{IsAwaited: x.IsNamed, HasMembers: x.HasMembers, HasResumed: healthcheck.HasResumed(x.Gaps)}
+		if !use.Warns() || len(list) == maxUnreadChecks {
+			continue
 		}
+		named := ""
+		if x.IsNamed {
+			named = ", which retention.groups names,"
+		}
+		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
+			x.Group, named, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group)))
 	}
 	return list
 }

@@ -9,7 +9,7 @@ var (
 	DiskHangs = disks.declare(Kind{Code: "disk-hangs", Severity: NotReady, Check: "disk", Cause: "disk-hangs", Alert: "HoldfastDiskHangs",
 		Meaning: "[The disk hangs](../guide/disks.md#a-disk-that-hangs).",
 		Remedy:  "Check the volume and the kernel log."})
-	DiskStalled = disks.declare(Kind{Code: "disk-stalled", Severity: Problem, Check: "disk delay", Alert: "HoldfastDiskSlow",
+	DiskStalled = disks.declare(Kind{Code: "disk-stalled", Severity: Problem, Check: "disk delay",
 		Meaning: "A write has taken over 5 s while others finish.",
 		Remedy:  "Look for an application that saturates the disk."})
 	DiskProbeFailed = disks.declare(Kind{Code: "disk-probe-failed", Severity: Warning, Check: "disk probe",
@@ -162,11 +162,10 @@ var (
 	UnknownGroup = retention.declare(Kind{Code: "unknown-group", Severity: Warning, Check: "unread records", Cause: "unknown-group",
 		Meaning: "`retention.groups` names a group that does not exist.",
 		Remedy:  "Start its consumers, or correct the name."})
-	MissedRecords = retention.declare(Kind{Code: "missed-records", Severity: Warning,
-		Check: "missed records", Alert: "HoldfastGroupMissedRecords",
-		Meaning: "A group has [missed records](../guide/groups.md#what-a-group-has-missed). Health reports only the groups of " +
-			"`retention.groups`, whose records were older than `retention.groups.max.ms`, trimmed by force, or gone before the " +
-			"group was listed.",
+	MissedRecords = retention.declare(Kind{Code: "missed-records", Severity: Warning, Others: []Severity{Passing},
+		Check: "missed records", Alert: "HoldfastGroupMissedRecords", NamesClients: true,
+		Meaning: "A group has [missed records](../guide/groups.md#what-a-group-has-missed). This is a warning if the group has " +
+			"members in the topic, has committed there since, or is in `retention.groups`. Otherwise it is only the doctor's advice.",
 		Remedy: "Run `group seek` if they still exist, then `group accept`."})
 	CompactionLate = retention.declare(Kind{Code: "compaction-late", Severity: Warning,
 		Check: "compaction", Alert: "HoldfastCompactionLate",

@@ -31,6 +31,7 @@
 //	disk.go             hung and stalled disks
 //	demoted.go          slow and demoted brokers
 //	share_groups.go     why a share group is stuck, and the fix
+//	missed.go           when missed records call for a warning
 //	access.go           access control settings that differ between brokers
 //	policy.go           invalid settings, and suspended deletion
 //	min_isr.go          topics whose writes stop at every broker restart

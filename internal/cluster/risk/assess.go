@@ -268,8 +268,9 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), forMirror(t, consumerFindings(t)),
-		missedFindings(t), shareGroupFindings(t), t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
+	warnings, advice := splitAdvice(slices.Concat(forMirror(t, consumerFindings(t)), missedFindings(t)))
+	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), warnings,
+		shareGroupFindings(t), t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.voterFindings...)
 	}
@@ -277,19 +278,25 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 		r.Findings = append(r.Findings, a.tierFindings...)
 	}
 	r.Findings = append(r.Findings, a.floorFindings(t)...)
-	r.Advice = shareGroupAdvice(t)
-	for _, f := range t.ProducerFindings {
-		if f.Severity == finding.Passing {
-			r.Advice = append(r.Advice, f)
-		} else {
-			r.Findings = append(r.Findings, f)
-		}
-	}
+	ofProducers, adviceToProducers := splitAdvice(t.ProducerFindings)
+	r.Findings, r.Advice = append(r.Findings, ofProducers...), slices.Concat(advice, shareGroupAdvice(t), adviceToProducers)
 	finding.Sort(r.Findings)
 	slices.SortStableFunc(r.Loses, mildestFirst)
 	slices.SortStableFunc(r.Stops, mildestFirst)
 	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.WithUncertainty(len(r.Unknown)+len(a.unknown) > 0)
 	return r, least
+}
+
+// splitAdvice separates the findings with the severity Passing from the others.
+func splitAdvice(all []finding.Finding) (warnings, advice []finding.Finding) {
+	for _, f := range all {
+		if f.Severity == finding.Passing {
+			advice = append(advice, f)
+		} else {
+			warnings = append(warnings, f)
+		}
+	}
+	return warnings, advice
 }
 
 // forMirror replaces the advice and removes the commands of retention findings if the topic is a mirror, because a

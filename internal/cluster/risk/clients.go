@@ -123,6 +123,9 @@ func (r GroupPosition) isNearSizeLimit(t *Topic) bool {
 	return t.RetentionBytes >= 0 && r.unreadBytes(t) > warningAt*float64(t.RetentionBytes)
 }
 
+// IsNearLimit reports whether the group's unread records are near retention.ms or retention.bytes.
+func (r GroupPosition) IsNearLimit(t *Topic) bool { return r.isNearAgeLimit(t) || r.isNearSizeLimit(t) }
+
 // retention holds values for retention.ms and retention.bytes.
 type retention struct{ ms, bytes int64 }
 
@@ -161,36 +164,57 @@ func consumerFindings(t *Topic) (list []finding.Finding) {
 func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []finding.Finding) {
 	var expired, old, large []kafka.PartitionIndex
 	var missed kafka.Offset
+	// A group without members may be abandoned. If even the newest record has an old timestamp, the timestamps may be
+	// event times, and retention then counts from the time of the write.
+	byAge, bySize := finding.Passing, finding.Passing
 	for _, r := range readers {
 		if r.Committed < r.Start {
 			expired, missed = append(expired, r.Partition), missed+r.Start-r.Committed
 		}
 		if r.isNearAgeLimit(t) {
 			old = append(old, r.Partition)
+			if !r.HasNoMember && r.FirstRecent < r.End {
+				byAge = finding.Warning
+			}
 		}
 		if r.isNearSizeLimit(t) {
 			large = append(large, r.Partition)
+			if !r.HasNoMember {
+				bySize = finding.Warning
+			}
 		}
 	}
 	name := "group " + strconv.QuoteToGraphic(readers[0].Group)
-	near := finding.NearRetention.With(finding.Finding{Text: "retention is about to delete records that " + name + " has not read",
+	aboutTo := "retention is about to delete records that " + name + " has not read"
+	near := finding.NearRetention.With(finding.Finding{Text: aboutTo,
 		Fix: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"})
 	if len(old) > 0 {
 		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, units.Millis(t.RetentionMs))
 		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", units.ExactMillis(enough.ms))}, old
-		list = append(list, near)
+		if byAge == finding.Passing {
+			near.Text = name + " has not read records with old timestamps, which retention may delete soon"
+		}
+		list = append(list, near.As(byAge))
 	}
 	if len(large) > 0 {
 		near.Why = fmt.Sprintf("they fill more than %.0f %% of retention.bytes, which is %d", 100*warningAt, t.RetentionBytes)
 		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.bytes", enough.bytes)}, large
-		list = append(list, near)
+		near.Text = aboutTo
+		list = append(list, near.As(bySize))
 	}
 	if len(expired) > 0 {
 		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--yes")
-		list = append(list, finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{seek.String()},
+		f := finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{seek.String()},
 			Text: name + " has missed records, and can skip those that are left when it starts",
 			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
-			Fix:  "stop the group's consumers, and reset its offsets to the oldest record that is left"}))
+			Fix:  "stop the group's consumers, and reset its offsets to the oldest record that is left"})
+		if !t.warnsOfMissed(readers[0].Group) {
+			f.Severity = finding.Passing
+			if !slices.ContainsFunc(t.Missed, func(m Missed) bool { return m.Group == readers[0].Group }) {
+				f.Text = name + " has an offset below the log start, and can skip the records that are left when it starts"
+			}
+		}
+		list = append(list, f)
 	}
 	return list
 }

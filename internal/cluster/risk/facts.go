@@ -84,6 +84,8 @@ type Topic struct {
 	Missed      []Missed
 	ShareGroups []ShareGroup
 	Unknown     []string
+	// IsGone is true if a broker did not know the topic when its settings were fetched.
+	IsGone bool
 
 	// IsMirror is true if the topic is a read-only mirror of another cluster's topic, whose retention is decided by
 	// the source.
@@ -123,6 +125,8 @@ type GroupPosition struct {
 	Group                 string
 	Partition             kafka.PartitionIndex
 	Start, Committed, End kafka.Offset
+	// HasNoMember is true if no member of a consumer group is known to read the partition.
+	HasNoMember bool
 	// FirstRecent is the offset of the first record that is younger than AgeOfWarning, or End if there is none.
 	FirstRecent kafka.Offset
 	// Oldest is the age of the partition's first record with a timestamp. It is needed only if Committed is below

@@ -20,6 +20,8 @@ type Missed struct {
 	// Seeks holds the commands that reset the group's offsets back to records that it may have skipped and that
 	// still exist.
 	Seeks []string
+	// MayBeAbandoned is true if nothing shows that the group is still in use. Its findings are then only advice.
+	MayBeAbandoned bool
 }
 
 // GroupRetention describes how a topic's retention waits for consumer groups to commit.
@@ -54,9 +56,20 @@ func missedFindings(t *Topic) (list []finding.Finding) {
 			f.Why += ", and it may have skipped records that are still there"
 			f.Fix, f.Commands = "stop the group's consumers, go back, and then accept the rest", slices.Concat(m.Seeks, f.Commands)
 		}
+		if m.MayBeAbandoned {
+			f.Severity = finding.Passing
+		}
 		list = append(list, f)
 	}
 	return list
+}
+
+// warnsOfMissed reports whether a group whose offset is below the log start calls for a warning. The gaps that the
+// coordinator has recorded decide that, because the deleted offsets may have held only transaction markers. A cluster
+// without retention.groups records no gaps.
+func (t *Topic) warnsOfMissed(group string) bool {
+	return t.Waiting == nil || t.waitsFor(group) ||
+		slices.ContainsFunc(t.Missed, func(m Missed) bool { return m.Group == group && !m.MayBeAbandoned })
 }
 
 // suggestedGroups returns retention.groups extended by the groups whose unread records are about to expire, as far
@@ -69,7 +82,7 @@ func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
 	names, room := slices.Clone(t.Waiting.Groups), t.Waiting.Room
 	for _, r := range sorted {
 		fitsList := r.Group != "" && r.Group == strings.TrimSpace(r.Group) && !strings.Contains(r.Group, ",")
-		if room > 0 && fitsList && (r.isNearAgeLimit(t) || r.isNearSizeLimit(t)) && !slices.Contains(names, r.Group) {
+		if room > 0 && fitsList && r.IsNearLimit(t) && !slices.Contains(names, r.Group) {
 			names, room = append(names, r.Group), room-1
 		}
 	}

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -33,6 +34,9 @@ func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, top
 		}
 	}
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
+	if len(topics) == 0 {
+		facts.Topics = slices.DeleteFunc(facts.Topics, func(t risk.Topic) bool { return t.IsGone })
+	}
 	addWriters(ctx, s.AdminEndpoints(), &facts)
 	if !s.Foreign {
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())

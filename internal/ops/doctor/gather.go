@@ -115,7 +115,7 @@ func addSettings(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 		if t == nil {
 			continue
 		}
-		if r.Err != nil {
+		if t.IsGone = isGone(r.Err); r.Err != nil {
 			t.Unknown = append(t.Unknown, "its settings were not described: "+r.Err.Error())
 		}
 		if minISR, told := display.NumberOf(r, "min.insync.replicas"); told {
@@ -196,6 +196,7 @@ func addElectable(ctx context.Context, cl *kgo.Client, topics []risk.Topic) {
 
 func takeElectable(t *risk.Topic, said kmsg.DescribeTopicPartitionsResponseTopic) {
 	if err := kerr.ErrorForCode(said.ErrorCode); err != nil {
+		t.IsGone = t.IsGone || isGone(err)
 		t.Unknown = append(t.Unknown, fmt.Sprintf("which replicas out of sync have every record is not known: %v", err))
 	}
 	for _, p := range said.Partitions {

@@ -31,7 +31,7 @@ func (r *groupCollector) addMissed(ctx context.Context, source lag.Source) {
 			}
 			for _, m := range g.Missed {
 				if t := r.topics[m.Topic]; t != nil {
-					t.Missed = append(t.Missed, missedOf(g.Group, m))
+					t.Missed = append(t.Missed, missedOf(&g, t, m))
 				}
 			}
 		}
@@ -41,8 +41,10 @@ func (r *groupCollector) addMissed(ctx context.Context, source lag.Source) {
 	}
 }
 
-func missedOf(group string, m lag.Missed) risk.Missed {
-	x := risk.Missed{Group: group, Offsets: m.Offsets, Seeks: m.Seeks()}
+func missedOf(g *lag.Group, t *risk.Topic, m lag.Missed) risk.Missed {
+	use := healthcheck.GroupUse{IsAwaited: t.Waiting != nil && slices.Contains(t.Waiting.Groups, g.Group), HasResumed: m.HasResumed,
+		HasMembers: slices.ContainsFunc(g.Offsets, func(p lag.PartitionLag) bool { return p.Topic == t.Name && p.Member != "" })}
+	x := risk.Missed{Group: g.Group, Offsets: m.Offsets, Seeks: m.Seeks(), MayBeAbandoned: !use.Warns()}
 	for _, gap := range m.Gaps {
 		if !slices.Contains(x.Causes, gap.Cause) {
 			x.Causes = append(x.Causes, gap.Cause)

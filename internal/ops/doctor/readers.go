@@ -36,6 +36,8 @@ type groupCollector struct {
 	cluster *risk.Cluster
 	topics  map[string]*risk.Topic
 	all     map[kafka.TopicPartition][]risk.GroupPosition
+	// withMembers has the consumer groups that were listed with members.
+	withMembers map[string]bool
 	// localOnly skips the requests for which a broker may download from the store.
 	localOnly bool
 }
@@ -44,7 +46,7 @@ type groupCollector struct {
 // can warn before those records expire.
 func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster, localOnly bool) {
 	r := &groupCollector{conn: a, cl: a.Client, cluster: c, topics: byName(c.Topics), localOnly: localOnly,
-		all: map[kafka.TopicPartition][]risk.GroupPosition{}}
+		all: map[kafka.TopicPartition][]risk.GroupPosition{}, withMembers: map[string]bool{}}
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
 	r.addRetention(ctx)
@@ -52,8 +54,10 @@ func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster, localOnly boo
 	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
 	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart },
 		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
+	r.recheckBehind(ctx)
 	r.addAges(ctx, source)
 	r.addSizes(ctx)
+	r.addMembers(ctx, source)
 	r.addMissed(ctx, source)
 	for at, list := range r.all {
 		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
@@ -123,8 +127,8 @@ func (r *groupCollector) keep(is func(risk.GroupPosition) bool) {
 }
 
 // dropUnanswered removes the partitions for which `answered` returns false, and reports their topics as unknown.
-// `what` names the missing information.
-func (r *groupCollector) dropUnanswered(what string, answered func(kafka.TopicPartition) bool) {
+// `what` names the missing information. Topics that have been deleted in the meantime are not reported.
+func (r *groupCollector) dropUnanswered(ctx context.Context, what string, answered func(kafka.TopicPartition) bool) {
 	var names []string
 	for at := range r.all {
 		if !answered(at) {
@@ -132,9 +136,9 @@ func (r *groupCollector) dropUnanswered(what string, answered func(kafka.TopicPa
 			delete(r.all, at)
 		}
 	}
-	if slices.Sort(names); len(names) > 0 {
-		r.unknown("how near groups are to retention is not known for %s: no broker has told %s",
-			healthcheck.ListNames(slices.Compact(names)), what)
+	slices.Sort(names)
+	if names = withoutGone(ctx, r.cl, slices.Compact(names)); len(names) > 0 {
+		r.unknown("how near groups are to retention is not known for %s: no broker has told %s", healthcheck.ListNames(names), what)
 	}
 }
 
@@ -158,14 +162,18 @@ func (r *groupCollector) addCommitted(ctx context.Context, source lag.Source) {
 			sharing = append(sharing, name)
 			continue
 		}
-		if !answered || g.Err != nil || g.Fetched.Error() != nil {
-			silent = append(silent, name)
-		}
+		hasFailed := !answered || g.Err != nil && !isGone(g.Err)
+		r.withMembers[name] = groups[name].State != "Empty"
 		g.Fetched.Each(func(o kadm.OffsetResponse) {
+			hasFailed = hasFailed || o.Err != nil && !isGone(o.Err)
 			if o.Err == nil {
-				r.add(name, lag.TopicPartition{Topic: o.Topic, Partition: o.Partition}, o.At)
+				r.add(risk.GroupPosition{Group: name, Committed: kafka.Offset(o.At), HasNoMember: true},
+					lag.TopicPartition{Topic: o.Topic, Partition: o.Partition})
 			}
 		})
+		if hasFailed {
+			silent = append(silent, name)
+		}
 	}
 	if silent = append(silent, r.addShareGroups(ctx, source, sharing)...); len(silent) > 0 {
 		r.unknown("the offsets of these groups are not known: %s", healthcheck.ListNames(silent))
@@ -173,10 +181,11 @@ func (r *groupCollector) addCommitted(ctx context.Context, source lag.Source) {
 }
 
 // add records a group's committed offset in a partition, if the topic is being assessed.
-func (r *groupCollector) add(group string, p lag.TopicPartition, offset int64) {
-	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
+func (r *groupCollector) add(x risk.GroupPosition, p lag.TopicPartition) {
+	if t := r.topics[p.Topic]; t != nil && x.Committed >= 0 && int(p.Partition) < len(t.Partitions) {
 		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-		r.all[at] = append(r.all[at], risk.GroupPosition{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
+		x.Partition = at.Partition
+		r.all[at] = append(r.all[at], x)
 	}
 }
 
@@ -190,6 +199,9 @@ func (r *groupCollector) addRetention(ctx context.Context) {
 	}
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes", config.GroupsKey, config.GroupsMaxKey}
 	for _, said := range ops.TopicSettings(ctx, r.cl, slices.Collect(maps.Keys(names)), keys...) {
+		if isGone(said.Err) {
+			deletes[said.Name] = false
+		}
 		ms, hasMs := display.NumberOf(said, "retention.ms")
 		bytes, hasBytes := display.NumberOf(said, "retention.bytes")
 		at := slices.IndexFunc(said.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" })
@@ -198,7 +210,7 @@ func (r *groupCollector) addRetention(ctx context.Context) {
 			deletes[t.Name] = strings.Contains(said.Configs[at].MaybeValue(), "delete")
 		}
 	}
-	r.dropUnanswered("their settings", func(at kafka.TopicPartition) bool { _, told := deletes[at.Topic]; return told })
+	r.dropUnanswered(ctx, "their settings", func(at kafka.TopicPartition) bool { _, told := deletes[at.Topic]; return told })
 	maps.DeleteFunc(r.all, func(at kafka.TopicPartition, _ []risk.GroupPosition) bool { return !deletes[at.Topic] })
 }
 
@@ -233,7 +245,7 @@ func (r *groupCollector) listOffsets(ctx context.Context, when func(*risk.Topic)
 			}
 		}
 	}
-	r.dropUnanswered("their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
+	r.dropUnanswered(ctx, "their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
 }
 
 // markerScanMax is the largest lag, in offsets, that is checked for consisting only of transaction markers.
@@ -311,7 +323,7 @@ func (r *groupCollector) addSizes(ctx context.Context) {
 		return
 	}
 	sizes := partitionSizes(ctx, kadm.NewClient(r.cl), limited)
-	r.dropUnanswered("their sizes", func(at kafka.TopicPartition) bool {
+	r.dropUnanswered(ctx, "their sizes", func(at kafka.TopicPartition) bool {
 		_, told := sizes[at]
 		return told || r.topics[at.Topic].RetentionBytes < 0
 	})

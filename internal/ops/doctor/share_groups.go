@@ -27,7 +27,7 @@ func (r *groupCollector) addShareGroups(ctx context.Context, source lag.Source, 
 			}
 			for _, p := range g.Offsets {
 				if p.Lag > 0 {
-					r.add(g.Group, p.TopicPartition, p.Committed)
+					r.add(risk.GroupPosition{Group: g.Group, Committed: kafka.Offset(p.Committed)}, p.TopicPartition)
 				}
 			}
 		}

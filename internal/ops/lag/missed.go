@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
@@ -22,6 +23,8 @@ type Missed struct {
 	// Offsets is the total number of missed offsets, including those in older ranges that Gaps omits.
 	Offsets int64         `json:"offsets"`
 	Gaps    []MissedRange `json:"gaps"` // Gaps holds the most recent missed ranges, in chronological order.
+	// HasResumed is true if the group went on reading the topic after a gap.
+	HasResumed bool `json:"-"`
 
 	id [16]byte
 }
@@ -189,7 +192,8 @@ func (g *Group) applyMissed(coordinator int32, topics []wire.DescribeGroupsRespo
 		*g = Group{Group: g.Group, State: "Dead", Type: Classic, Coordinator: coordinator, Members: []Member{}, Offsets: []PartitionLag{}}
 	}
 	for _, t := range topics {
-		m, sought := Missed{Topic: t.Topic, Offsets: t.Total, id: t.TopicID}, map[int32]bool{}
+		m := Missed{Topic: t.Topic, Offsets: t.Total, HasResumed: healthcheck.HasResumed(t.Gaps), id: t.TopicID}
+		sought := map[int32]bool{}
 		for _, x := range t.Gaps {
 			r := MissedRange{Partition: x.Partition, Range: Range{x.From, x.To - 1}, TimeMs: x.Timestamp,
 				Cause: wire.MissedCause(x.Cause).String()}

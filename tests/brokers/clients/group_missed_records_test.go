@@ -79,8 +79,8 @@ func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
 		s.WantMissed("audit", "")
 		g := s.WantMissed("billing", "retention 5 to 19, skipped 20 to 29")
 		wantMetric(s, "holdfast_group_missed_unaccepted", 15)
-		if said := s.Brokers[0].Check("missed records").Reason; said != "" {
-			s.T.Errorf("of a group that is not named, health says %q", said)
+		if said := s.Brokers[0].Check("missed records").Reason; !strings.Contains(said, `group "billing" has missed 15`) {
+			s.T.Errorf("of a group that has committed since, health says %q", said)
 		}
 		s.Must(s.LagSource().Accept(s.T.Context(), g))
 		s.WantMissed("billing", "")
