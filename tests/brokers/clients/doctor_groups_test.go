@@ -203,6 +203,10 @@ func TestDoctor_WhatIsDeletedMeanwhileCausesNothing(t *testing.T) {
 			var offsets kadm.Offsets
 			offsets.AddOffset(name, 0, 1, -1)
 			s.Must(s.Kadm.CommitAllOffsets(s.T.Context(), name, offsets))
+			reset, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: "workers", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
+				Topic: name, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}}}}).RequestWith(s.T.Context(), s.Admin)
+			s.Must(err)
+			s.Must(kerr.ErrorForCode(reset.ErrorCode))
 			hook := &beforeResponse{do: func() {
 				_, ofTopic := s.Kadm.DeleteTopic(s.T.Context(), name)
 				_, ofGroup := s.Kadm.DeleteGroup(s.T.Context(), name)
