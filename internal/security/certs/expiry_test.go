@@ -94,3 +94,16 @@ func TestSource_KeepsAGoodChainAgainstAnExpiredIssuer(t *testing.T) {
 		}
 	})
 }
+
+// Tools such as cert-manager renew a certificate when a third of its life is left.
+func TestExpiries_ASevenDayCertificateIsOverdueOnlyAfterItsRenewalIsDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs, own := vfs.NewMem(1), certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, 7*day)
+		write(t, fs, "/broker.pem", []byte(own.KeyPEM(t)+own.PEM()))
+		write(t, fs, "/ca.pem", []byte(certstest.New(t).PEM()))
+		got := listener(t, fs).Expiries(time.Now())[0]
+		if notice := got.At.Sub(got.RenewBy); notice >= 7*day/3 || notice < day {
+			t.Errorf("the warning begins %v before the expiry", notice)
+		}
+	})
+}
