@@ -36,7 +36,7 @@ GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 EVERYDAY := dev build changed test gen fmt lint check
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules lint fuzz check accident rigs prove prove-core prove-suites prove-oldest prove-check bench gen screenshots dist install clean
+.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules manual lint fuzz check accident rigs prove prove-core prove-suites prove-oldest prove-check bench gen screenshots dist install clean
 
 help: ## this list
 	@list() { awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }'; }; \
@@ -95,7 +95,10 @@ fmt: ## gofmt everything
 rules: ## the house rules: layers, purity, budgets, links
 	$(TEST) -count 1 ./tools/lint/...
 
-lint: rules ## the house rules, the checks of go vet on all code, and golangci-lint on new code
+manual: ## the checks of the manual: its commands parse, its examples are the tested ones, and its generated pages are current
+	$(TEST) $(GOTESTFLAGS) ./tests/manual/... ./tests/release/quickstart ./tests/prove ./tools/reference
+
+lint: rules manual ## the house rules, the checks of the manual, those of go vet on all code, and golangci-lint on new code
 	GOGC=400 GOMEMLIMIT=4GiB .ci/lint
 
 gen: ## renew the generated code, the reference pages, the list of packages and the golden files
@@ -113,7 +116,7 @@ fuzz: ## every fuzz target for FUZZTIME (default 10s)
 	    echo "== $$pkg $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$pkg; \
 	  done; done
 
-check: ## what CI runs: .ci/run
+check: ## what CI runs; ".ci/run lint", test, race or rigs runs one stage
 	./.ci/run
 
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
@@ -129,7 +132,7 @@ prove: ## the promises of proof.md, in about 30 minutes on a quiet machine; PROV
 prove-core:
 	go run ./tests/prove -core $(PROVEFLAGS)
 
-prove-suites: ## every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, promtool, micromamba)
+prove-suites: ## every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, nginx, promtool, micromamba)
 	go run ./tests/prove -suites $(PROVEFLAGS)
 
 prove-oldest: ## half an hour of new worlds, fuzzing and the suites that ran longest ago; PROVEFLAGS='-within 10m' (needs what prove-suites needs)

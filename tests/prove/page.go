@@ -31,7 +31,7 @@ func (all results) page() string {
 	for _, p := range promises {
 		r := all.of(p)
 		rows += fmt.Sprintf("| `%s` | %s | %s | %s |\n", p.name, p.claim, p.resultCell(r), r.runCell())
-		if !r.hasPassed() || r.Stale {
+		if !r.hasPassed() {
 			open++
 		}
 		if r.Machine != "" && !slices.Contains(machines, r.Machine) {
@@ -39,7 +39,7 @@ func (all results) page() string {
 		}
 	}
 	if open > 0 {
-		warning = fmt.Sprintf("**A passing run on the current product code is missing for %d of the %d promises.**\n\n",
+		warning = fmt.Sprintf("**A passing run is missing for %d of the %d promises.**\n\n",
 			open, len(promises))
 	}
 	if len(machines) > 0 {
@@ -71,11 +71,7 @@ func (r record) runCell() string {
 	if r.Production {
 		cluster = "production-shaped"
 	}
-	text := fmt.Sprintf("%s, %s, %s on %s", r.Status, cluster, r.Date.Format(time.DateOnly), r.commitText())
-	if r.Stale {
-		text += "<br>**stale:** the product code has changed since"
-	}
-	return text
+	return fmt.Sprintf("%s, %s, %s on %s", r.Status, cluster, r.Date.Format(time.DateOnly), r.commitText())
 }
 
 // lostWrites begins most results. tools/reference reads the README's figures from it, and from pauses.

@@ -31,8 +31,6 @@ type record struct {
 	Problems []string `json:"problems,omitempty"`
 	Size     size     `json:"size,omitempty"`
 	source
-	// Stale is true if the product code was no longer that of a promise's result when the page was last written.
-	Stale      bool      `json:"stale,omitempty"`
 	Production bool      `json:"production,omitempty"`
 	Date       time.Time `json:"date,omitzero"`
 	Seconds    int       `json:"seconds,omitempty"`
@@ -142,15 +140,7 @@ func (s store) update(change func(results)) error {
 		if err != nil {
 			return err
 		}
-		product, err := productHash(s.root)
-		if err != nil {
-			return err
-		}
 		change(all)
-		for name, r := range all.promises {
-			r.Stale = r.Product != product
-			all.promises[name] = r
-		}
 		for name, records := range all.files() {
 			data, err := json.MarshalIndent(records, "", "  ")
 			if err == nil {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -135,6 +137,15 @@ func TestConcurrentResultsAllowAReleaseUntilTheProductChanges(t *testing.T) {
 		})
 	}
 	writers.Wait()
+	tracked := func() (text string) {
+		for _, name := range []string{s.page, dataDir + "/promises.json"} {
+			data, err := os.ReadFile(filepath.Join(s.root, name))
+			must(t, err)
+			text += string(data)
+		}
+		return text
+	}
+	before := tracked()
 	for _, name := range []string{"README.md", "internal/a/a_test.go", "internal/a/testdata/b", "internal/sim/a.go",
 		"internal/a/page.html"} {
 		must(t, s.write(name, "changed"))
@@ -144,7 +155,7 @@ func TestConcurrentResultsAllowAReleaseUntilTheProductChanges(t *testing.T) {
 		product, err := productHash(s.root)
 		must(t, err)
 		stale, blocked, rest := strings.HasSuffix(name, ".html"), all.check(product, io.Discard), options{rest: true}.plan(all, product)
-		if (blocked != nil) != stale || (len(rest) > 0) != stale || strings.Contains(all.page(), "**stale") != stale {
+		if (blocked != nil) != stale || (len(rest) > 0) != stale || tracked() != before {
 			t.Errorf("after a change of %s, -rest runs %d promises, and -check says: %v\n%s", name, len(rest), blocked, all.page())
 		}
 	}
