@@ -61,9 +61,10 @@ type label struct{ Name, Class string }
 
 func labelOf(r lag.Reason) label {
 	switch r {
-	case lag.StuckSharePartition, lag.DroppedRecords, lag.ExpiredUnread, lag.MayHaveExpired, lag.BeyondEnd, lag.NoAnswer:
+	case lag.StuckSharePartition, lag.ConsumerRefused, lag.DroppedRecords, lag.ExpiredUnread, lag.MayHaveExpired, lag.BeyondEnd, lag.NoAnswer:
 		return label{r.String(), "bad"}
-	case lag.NoShareState, lag.Rebalancing, lag.NoCommit:
+	}
+	if r.IsObservation() {
 		return label{r.String(), "info"}
 	}
 	return label{r.String(), "warn"}

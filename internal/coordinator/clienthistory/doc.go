@@ -1,6 +1,6 @@
-// Package clienthistory remembers what clients have recently done at a coordinator: why groups rebalanced, which joins
-// were refused, and which producers took a transactional id from each other. The package is pure. Its reports reach
-// the commands and the console as JSON.
+// Package clienthistory remembers what clients have recently done at a coordinator: why groups rebalanced, which
+// requests were refused, which users consume, and which producers took a transactional id from each other. The package
+// is pure. Its reports reach the commands and the console as JSON.
 //
 // # Invariants
 //

@@ -68,7 +68,7 @@ func (c Client) textBytes() int {
 	return len(c.Member) + len(c.Instance) + len(c.ClientID) + len(c.Host)
 }
 
-// Event is a change of a group's members, another reason for a rebalance, or a refused join.
+// Event is a change of a group's members, another reason for a rebalance, or a refused request.
 type Event struct {
 	Time kafka.Timestamp `json:"time_ms"`
 	Kind Kind            `json:"event"`
@@ -79,9 +79,13 @@ type Event struct {
 	Detail          string `json:"detail,omitempty"`        // Detail is the coordinator's explanation. It may quote clients.
 	Other           Client `json:"other,omitzero"`          // Other is the member that has the same instance id.
 
-	// These fields are set for a refused join. Repeats counts the earlier, equal refusals that this event replaces.
-	Code    kafka.ErrorCode `json:"error_code,omitempty"`
-	Repeats int             `json:"repeats,omitempty"`
+	// These fields are set for a refusal. Request is empty for a join. Repeats counts the earlier, equal refusals that
+	// this event replaces, and Since is the time of the first. HasEnded is true once such a request has been accepted.
+	Request  RequestKind     `json:"request,omitempty"`
+	Code     kafka.ErrorCode `json:"error_code,omitempty"`
+	Repeats  int             `json:"repeats,omitempty"`
+	Since    kafka.Timestamp `json:"since_ms,omitempty"`
+	HasEnded bool            `json:"ended,omitempty"`
 
 	// These fields describe the member's time in the group. JoinedAt is 0 if it joined at an earlier coordinator.
 	JoinedAt  kafka.Timestamp `json:"joined_ms,omitempty"`

@@ -9,7 +9,7 @@ import (
 const (
 	eventsKept     = 12
 	refusalsKept   = 4   // Refusals have a list of their own, so that a client that retries cannot displace the rebalances.
-	eventBytes     = 256 // eventBytes is an upper bound on the size of an Event without its strings.
+	eventBytes     = 288 // eventBytes is an upper bound on the size of an Event without its strings.
 	linesPerMinute = 10  // linesPerMinute limits the log lines of one group.
 	linesPerCall   = 64
 
@@ -22,6 +22,7 @@ const (
 // Groups holds the histories of the groups in one partition of __consumer_offsets. The zero value is empty.
 type Groups struct {
 	groups   recent[history]
+	senders  recent[[]Sender] // These have a limit of their own, because every group with a consumer has some.
 	activity Activity
 }
 
@@ -43,7 +44,7 @@ type history struct {
 type Activity struct {
 	Lines      []Line
 	Rebalances map[Kind]int64
-	Refusals   int64
+	Refusals   int64 // Refusals counts the refused joins.
 }
 
 // Line is an event for the broker's log.
@@ -62,7 +63,7 @@ func (t *Groups) Add(group string, e Event) {
 		}
 		t.activity.Rebalances[e.Kind]++
 	}
-	if e.Kind == Refused {
+	if e.Kind == Refused && e.Request == "" {
 		t.activity.Refusals++
 	}
 	t.groups.update(group, func(h *history) int {
@@ -93,7 +94,10 @@ func (t *Groups) AddFenced(group, member string, now kafka.Timestamp) {
 }
 
 // Forget drops the history of a deleted group.
-func (t *Groups) Forget(group string) { t.groups.remove(group) }
+func (t *Groups) Forget(group string) {
+	t.groups.remove(group)
+	t.senders.remove(group)
+}
 
 // TakeActivity returns what has happened since the previous call.
 func (t *Groups) TakeActivity() Activity {
@@ -122,10 +126,14 @@ func (h *history) add(e Event) {
 }
 
 func (h *history) addRefusal(e Event) {
+	e.Since = e.Time
 	if i := slices.IndexFunc(h.refusals, func(old Event) bool {
-		return old.Code == e.Code && old.ClientID == e.ClientID && old.Host == e.Host && old.Instance == e.Instance
+		return old.Code == e.Code && old.Request == e.Request && old.ClientID == e.ClientID && old.Host == e.Host &&
+			old.Instance == e.Instance
 	}); i >= 0 {
-		e.Repeats = h.refusals[i].Repeats + 1
+		if old := h.refusals[i]; !old.HasEnded {
+			e.Repeats, e.Since = old.Repeats+1, old.Since
+		}
 		h.refusals = slices.Delete(h.refusals, i, i+1)
 	}
 	h.refusals = appendBounded(h.refusals, e, refusalsKept)
@@ -142,7 +150,7 @@ func (h *history) addDeparture(e Event) {
 	}
 }
 
-func appendBounded(list []Event, e Event, limit int) []Event {
+func appendBounded[T any](list []T, e T, limit int) []T {
 	if len(list) == limit {
 		list = slices.Delete(list, 0, 1)
 	}

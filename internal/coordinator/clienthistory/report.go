@@ -22,6 +22,48 @@ type Report struct {
 	Wait Wait `json:"wait,omitzero"`
 	// UnchangedMs says, by topic and partition, for at least how long each committed offset has had its value.
 	UnchangedMs map[string]map[int32]int64 `json:"unchanged_ms,omitempty"`
+	// Progress has more about the same offsets.
+	Progress map[string]map[int32]Progress `json:"progress,omitempty"`
+	Access   Access                        `json:"access,omitzero"`
+}
+
+// Progress says how a committed offset has moved, and when the records after it arrived.
+type Progress struct {
+	Offset int64 `json:"offset"`
+	// IntervalMs is how long the offset had its previous value before it advanced, or 0 if it has not advanced.
+	IntervalMs int64        `json:"interval_ms,omitempty"`
+	Ends       []EarlierEnd `json:"ends,omitempty"` // Ends is empty until the coordinator has sampled the partition.
+}
+
+// EarlierEnd is the high watermark that a partition had some time ago.
+type EarlierEnd struct {
+	AgeMs int64 `json:"age_ms"`
+	End   int64 `json:"end_offset"`
+}
+
+// Access is the result of testing a group's consumers against the ACLs and the quotas.
+type Access struct {
+	// Restrictions is about the current members. In a group without members, it is about the last consumer.
+	Restrictions []Restriction `json:"restrictions,omitempty"`
+	// HidesACLs and HidesQuotas are true if these were not tested, because the asker may not see them.
+	HidesACLs   bool `json:"acls_hidden,omitempty"`
+	HidesQuotas bool `json:"quotas_hidden,omitempty"`
+}
+
+// Restriction is a consumer that lacks Read on its group or on some of the group's topics, or that has a quota.
+type Restriction struct {
+	ClientID      string   `json:"client"`
+	Host          string   `json:"host"`
+	User          string   `json:"user"`
+	IsGroupDenied bool     `json:"group_denied,omitempty"`
+	DeniedTopics  []string `json:"denied_topics,omitempty"` // DeniedTopics is sorted. It may have topics that others read.
+	Quotas        []Quota  `json:"quotas,omitempty"`
+}
+
+// Quota is one limit that applies to a consumer, such as its consumer_byte_rate.
+type Quota struct {
+	Name  string  `json:"name"`
+	Limit float64 `json:"limit"`
 }
 
 // Wait describes a classic rebalance that is in progress.
@@ -48,7 +90,7 @@ func (w *Wait) Add(c Client, silentMs int64) {
 	}
 }
 
-// Report returns a copy of a group's history. The caller adds Wait and UnchangedMs.
+// Report returns a copy of a group's history. The caller adds Wait, UnchangedMs, Progress and Access.
 func (t *Groups) Report(group string, now kafka.Timestamp) Report {
 	r, h := Report{Now: now, Events: []Event{}}, t.groups.get(group)
 	if h == nil {

@@ -92,6 +92,7 @@ type committed struct {
 	offset      kafka.Offset
 	leaderEpoch kafka.LeaderEpoch
 	repeatedMs  uint32 // for how long before `at` the offset already had this value; not stored
+	intervalMs  uint32 // how long the offset had its previous value, if that was lower; not stored
 	metadata    string
 	at          kafka.Timestamp
 	expires     kafka.Timestamp // NoTimestamp: by the broker's retention

@@ -135,6 +135,7 @@
 //	shares.go        share groups
 //	migration.go     from one protocol to the other; classic members of such groups
 //	history.go       why groups rebalance and refuse joins, for operators
+//	senders.go       the users of consumers, and their refused heartbeats and commits
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone
 //	subscription.go  the topics in consumers' metadata

@@ -263,7 +263,7 @@ func dump(m *Machine) string {
 		}
 		for _, tp := range g.partitions() {
 			c := g.offsets[tp.Topic].partitions[tp.Partition]
-			c.repeatedMs = 0
+			c.repeatedMs, c.intervalMs = 0, 0
 			fmt.Fprintf(&b, "\n  %v %+v", tp, c)
 		}
 		fmt.Fprintf(&b, "\n  subscribed %v\n", slices.Sorted(maps.Keys(g.subscribed)))

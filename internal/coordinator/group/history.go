@@ -155,9 +155,13 @@ func (c committed) unchangedAt(wall kafka.Timestamp) int64 {
 
 // after returns c as the successor of `old`. Many clients commit periodically even if they have made no progress.
 func (c committed) after(old committed) committed {
-	c.repeatedMs = 0
-	if c.offset == old.offset && c.topicID == old.topicID {
-		c.repeatedMs = uint32(min(old.unchangedAt(c.at), math.MaxUint32))
+	c.repeatedMs, c.intervalMs = 0, 0
+	switch heldMs := uint32(min(old.unchangedAt(c.at), math.MaxUint32)); {
+	case c.topicID != old.topicID:
+	case c.offset == old.offset:
+		c.repeatedMs, c.intervalMs = heldMs, old.intervalMs
+	case c.offset > old.offset:
+		c.intervalMs = max(1, heldMs)
 	}
 	return c
 }
@@ -172,7 +176,7 @@ func (m *Machine) Report(now kafka.Timestamp, name string) clienthistory.Report 
 	if g.phase == preparing && !g.initial || g.phase == completing {
 		r.Wait = o.waitOf(g)
 	}
-	r.UnchangedMs = map[string]map[int32]int64{}
+	r.UnchangedMs, r.Progress = map[string]map[int32]int64{}, map[string]map[int32]clienthistory.Progress{}
 	catalog := m.catalog()
 	for key, offsets := range g.offsets {
 		for index, c := range offsets.partitions {
@@ -181,9 +185,10 @@ func (m *Machine) Report(now kafka.Timestamp, name string) clienthistory.Report 
 				continue
 			}
 			if r.UnchangedMs[topic] == nil {
-				r.UnchangedMs[topic] = map[int32]int64{}
+				r.UnchangedMs[topic], r.Progress[topic] = map[int32]int64{}, map[int32]clienthistory.Progress{}
 			}
 			r.UnchangedMs[topic][int32(index)] = max(1, c.unchangedAt(o.wall)) // 0 would mean unknown
+			r.Progress[topic][int32(index)] = clienthistory.Progress{Offset: int64(c.offset), IntervalMs: int64(c.intervalMs)}
 		}
 	}
 	return r

@@ -145,3 +145,12 @@ func TestHistory_OnlyRepeatedDeparturesAreAStorm(t *testing.T) {
 		}
 	}
 }
+
+func TestHistory_HasTheIntervalOfAnOffsetThatAdvances(t *testing.T) {
+	r := newRig(t, testSettings())
+	for _, c := range []struct{ offset, intervalMs int64 }{{1, 0}, {1, 0}, {5, 10_000}, {5, 10_000}, {2, 0}, {3, 5000}} {
+		r.commit(commitRequest("", -1, c.offset))
+		r.want("interval", r.m.Report(r.now, "g").Progress["t"][0].IntervalMs, c.intervalMs)
+		r.advance(5 * time.Second)
+	}
+}

@@ -197,7 +197,9 @@ func sameAsLive(live, whole *Machine) error {
 			return fmt.Errorf("%s: offsets of %v, the log has %v", name, g.partitions(), w.partitions())
 		}
 		for _, tp := range g.partitions() {
-			if a, b := g.offsets[tp.Topic].partitions[tp.Partition], w.offsets[tp.Topic].partitions[tp.Partition]; a != b {
+			a, b := g.offsets[tp.Topic].partitions[tp.Partition], w.offsets[tp.Topic].partitions[tp.Partition]
+			a.intervalMs, b.intervalMs = 0, 0 // It is not stored, so the log loses it when an offset moves to another key.
+			if a != b {
 				return fmt.Errorf("%s %v: %+v, the log has %+v", name, tp, a, b)
 			}
 		}

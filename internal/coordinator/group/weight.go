@@ -21,7 +21,7 @@ const (
 	memberWeight  = 2048
 	pendingWeight = 1536
 	offsetWeight  = 256  // of one partition
-	topicWeight   = 1536 // with its map, and perhaps a group to itself
+	topicWeight   = 1664 // with its map, and perhaps a group to itself
 )
 
 // NoLimit is a limit of a machine that nothing reaches.

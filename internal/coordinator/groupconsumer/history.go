@@ -69,3 +69,25 @@ func (r *Request) RefusalEvent(g *Group, settings Settings, no *Refusal) clienth
 func (g *Group) CommonProtocols() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.protocols)), func(name string) bool { return g.protocols[name] < g.classics })
 }
+
+// Client returns the current member with an id.
+func (g *Group) Client(id string) (c clienthistory.Client, ok bool) {
+	if m := g.members[id]; m != nil {
+		return m.client(), true
+	}
+	return c, false
+}
+
+// Clients yields the current members, in no order.
+func (g *Group) Clients(yield func(clienthistory.Client) bool) {
+	for _, m := range g.members {
+		if !yield(m.client()) {
+			return
+		}
+	}
+}
+
+// SubscribedTopics returns the topics for which IsKnownToSubscribe is true, in no order, and some of them twice.
+func (g *Group) SubscribedTopics() []string {
+	return slices.AppendSeq(slices.Collect(maps.Keys(g.topics)), maps.Keys(g.plan.matched))
+}

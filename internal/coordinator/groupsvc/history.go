@@ -66,7 +66,8 @@ func logEvent(log *slog.Logger, line clienthistory.Line) {
 		message, args = "a group has refused a member", append(args, "error", line.Code.String())
 	}
 	for _, field := range [][2]string{{"member", line.Member}, {"instance", line.Instance}, {"client_id", line.ClientID},
-		{"host", line.Host}, {"other_host", line.Other.Host}, {"client_reason", line.ClientReason}, {"detail", line.Detail}} {
+		{"host", line.Host}, {"other_host", line.Other.Host}, {"client_reason", line.ClientReason}, {"detail", line.Detail},
+		{"request", string(line.Request)}} {
 		if field[1] != "" {
 			args = append(args, field[0], field[1])
 		}
@@ -103,16 +104,27 @@ func (c *Coordinator) NoteRefusal(name string, e clienthistory.Event) {
 	c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRefusal(now, name, e) })
 }
 
+// NoteRequest records the result of a heartbeat or a commit. The client need not be authorized.
+func (c *Coordinator) NoteRequest(name string, r clienthistory.Request) {
+	if r.Code == kafka.ErrNone || clienthistory.IsLastingRefusal(r.Code) {
+		c.shardOf(name).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRequest(now, name, r) })
+	}
+}
+
 // Described is a group's description with its history.
 type Described struct {
 	Group   wire.DescribeGroupsResponseGroup
 	History clienthistory.Report
+	// Senders and Topics are the results of group.Machine.Senders.
+	Senders []clienthistory.Sender
+	Topics  []string
 }
 
 // DescribeHistory works like DescribeMissed, and adds the group's history. The ticket's value is a Described.
 func (c *Coordinator) DescribeHistory(w *purgatory.Waiter, version int16, name string) *Ticket {
 	return coordruntime.Read(c.shardOf(name), w, func(m *groups) group.Read[Described] {
 		read := m.DescribeMissed(version, name)
-		return group.Read[Described]{After: read.After, Value: Described{read.Value, m.Report(m.moment.Now, name)}}
+		senders, topics := m.Senders(name)
+		return group.Read[Described]{After: read.After, Value: Described{read.Value, m.Report(m.moment.Now, name), senders, topics}}
 	})
 }

@@ -43,6 +43,7 @@ type probe struct {
 	next, end  int64
 	localStart int64 // localStart is the first offset on the leader's disk, or 0 if it was not looked up.
 	outcome    outcome
+	found      int64     // found is the offset of the record that was found.
 	at         time.Time // at is the timestamp of the record that was found, or zero if the record has none.
 }
 
@@ -96,7 +97,8 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 		p.avoidsStore = probe.localStart > p.Start
 		switch probe.outcome {
 		case hasRecord:
-			p.BehindMs = probe.age(p.asOf)
+			p.BehindMs, p.nextRecord = probe.age(p.asOf), probe.found
+			p.applyArrival()
 		case onlyMarkers:
 			p.Lag = 0
 		case searching, refused:
@@ -319,7 +321,7 @@ func (q *probeQueue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Deco
 	decompressMu.Unlock()
 	for _, r := range batch.Records {
 		for len(*q) > 0 && (*q)[0].next <= r.Offset && !r.Attrs.IsControl() {
-			(*q)[0].at = timeOf(r, part.RecordBatches)
+			(*q)[0].found, (*q)[0].at = r.Offset, timeOf(r, part.RecordBatches)
 			q.pop(hasRecord)
 		}
 	}

@@ -15,6 +15,8 @@ type Reason uint8
 const (
 	// StuckSharePartition means that share-partitions cannot make progress. Group.Blockages has the details.
 	StuckSharePartition Reason = iota
+	// ConsumerRefused means that the brokers refuse heartbeats or commits, or that a member may not read. It sets Events.
+	ConsumerRefused
 	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
 	DuplicateInstance
 	// PollTimeout means that members keep leaving after their max.poll.interval.ms. It sets Events.
@@ -27,7 +29,7 @@ const (
 	RefusedJoin     // RefusedJoin means that the coordinator has recently refused clients. It sets Events.
 	// DifferentSubscriptions means that the partitions are not assigned to any of the members that subscribe to them.
 	DifferentSubscriptions
-	NoMembers // NoMembers means that the group has no members to read its records. It sets Records.
+	NoMembers // NoMembers means that the group has a lag, but no members and no moving offsets. It sets Records.
 	// OpenTransaction means that read_committed consumers wait for an open transaction. It sets Records to the
 	// blocked records, and By if the transaction is known.
 	OpenTransaction
@@ -42,12 +44,12 @@ const (
 	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
 	// added after the last rebalance. It sets Records.
 	Undiscovered
-	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as SlowMember.
+	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as MemberBehind.
 	StalledPartition
 	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields.
 	HotPartition
-	// SlowMember means that a member is behind. It sets Member, Records and BehindMs.
-	SlowMember
+	// MemberBehind means that a member was behind at its last commit. It sets Member, Records and BehindMs.
+	MemberBehind
 	// NoProgress means that records wait at unchanged committed offsets, and that nothing shows whether the owner is
 	// blocked or commits rarely. It sets the same fields.
 	NoProgress
@@ -78,6 +80,8 @@ type Cause struct {
 	Member   *Member
 	By       *BlockingTxn
 	Events   []clienthistory.Event // Events are the evidence, newest first.
+
+	denials []clienthistory.Restriction // denials has the permissions that members lack. Only ConsumerRefused sets it.
 }
 
 // NormalDelay is the age up to which a lag or an open transaction is not worth reporting. Most clients commit every
@@ -89,6 +93,7 @@ func (g *Group) Causes() []Cause {
 	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{},
 		progressAgeMs: map[string]int64{}}
 	c.list, c.isExplained = g.memberCauses()
+	c.noteRefusals()
 	c.isSettled = len(g.eventsWithin(stallAge, clienthistory.Joined, clienthistory.Replaced, clienthistory.SessionTimeout)) == 0
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
@@ -130,6 +135,9 @@ type causeCollector struct {
 	isRead  map[string]bool // isRead holds the topics of which a member has a partition.
 	// isExplained is true if a cause that concerns the whole group accounts for the lag of its members.
 	isExplained bool
+	// isRefused is true if the coordinator refuses the group's consumers. `denied` has the topics that members may not read.
+	isRefused bool
+	denied    map[string]bool
 	// isSettled is true if the members have had their partitions for long enough to commit.
 	isSettled bool
 	// progressAgeMs has, for each member, the time since any of its committed offsets last changed.
@@ -142,11 +150,26 @@ type causeKey struct {
 	producer int64
 }
 
+// noteRefusals finds out which lag the cause ConsumerRefused accounts for.
+func (c *causeCollector) noteRefusals() {
+	c.denied = map[string]bool{}
+	if len(c.list) == 0 || c.list[0].Reason != ConsumerRefused {
+		return
+	}
+	c.isRefused = len(c.list[0].Events) > 0
+	for _, r := range c.list[0].denials {
+		c.isRefused = c.isRefused || r.IsGroupDenied
+		for _, topic := range r.DeniedTopics {
+			c.denied[topic] = true
+		}
+	}
+}
+
 func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	if p.Expired() > 0 {
 		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
 	}
-	left := p.Lag - p.Expired()
+	left, isRefused := p.Lag-p.Expired(), c.isRefused || c.denied[p.Topic]
 	if p.hasNoSubscriber && g.Type == Classic {
 		c.add(p, Cause{Reason: DifferentSubscriptions})
 		return
@@ -156,7 +179,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		c.add(p, Cause{Reason: NoAnswer})
 	case p.End >= 0 && p.Committed > p.End:
 		c.add(p, Cause{Reason: BeyondEnd})
-	case p.isUnstarted():
+	case p.isUnstarted() && !isRefused:
 		c.add(p, Cause{Reason: NoCommit})
 	}
 	if left <= 0 {
@@ -175,7 +198,8 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		left = readable
 	}
 	switch member := c.members[p.Member]; {
-	case c.isExplained && (member != nil || g.State != "Stable"):
+	case isRefused, c.isExplained && (member != nil || g.State != "Stable"):
+	case member == nil && (len(g.Members) == 0 || g.State == "Stable") && g.hasOutsideReader(p):
 	case len(g.Members) == 0:
 		c.add(p, Cause{Reason: NoMembers, Records: p.Lag - p.Expired()})
 	case left == 0:
@@ -185,8 +209,10 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		c.add(p, Cause{Reason: Undiscovered, Records: left})
 	case member == nil:
 		c.add(p, Cause{Reason: Unassigned, Records: left})
-	case p.BehindMs >= NormalDelay.Milliseconds():
-		c.add(p, Cause{Reason: c.slowReason(p), Records: left, Member: member})
+	default:
+		if reason, ok := c.ownerReason(p); ok {
+			c.add(p, Cause{Reason: reason, Records: left, Member: member})
+		}
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // committed offset.
 func at(partition int32, committed int64, change ...func(*PartitionLag)) PartitionLag {
 	p := PartitionLag{TopicPartition: TopicPartition{"t", partition}, Committed: committed, Start: 10, End: 100, Stable: 100,
-		Lag: max(0, 100-committed), StableLag: Unknown, BehindMs: 60_000, Member: "m"}
+		Lag: max(0, 100-committed), StableLag: Unknown, BehindMs: 60_000, WaitedMs: 60_000, UnchangedMs: 1, Member: "m"}
 	if committed < 0 {
 		p.Lag, p.BehindMs = Unknown, Unknown
 	}
@@ -20,10 +20,12 @@ func at(partition int32, committed int64, change ...func(*PartitionLag)) Partiti
 	return p
 }
 
-func young(p *PartitionLag)   { p.BehindMs = 4_000 }
-func unowned(p *PartitionLag) { p.Member = "" }
-func empty(p *PartitionLag)   { p.Start = p.End }
-func ageless(p *PartitionLag) { p.BehindMs = Unknown }
+func young(p *PartitionLag)     { p.BehindMs, p.WaitedMs = 4_000, 0 }
+func unowned(p *PartitionLag)   { p.Member = "" }
+func empty(p *PartitionLag)     { p.Start = p.End }
+func ageless(p *PartitionLag)   { p.BehindMs, p.WaitedMs = Unknown, 0 }
+func moving(p *PartitionLag)    { p.UnchangedMs, p.progress.IntervalMs = 170_000, 180_000 }
+func eventTime(p *PartitionLag) { p.BehindMs, p.WaitedMs = 3_600_000, 0 }
 func silenced(p *PartitionLag) {
 	p.Lag, p.End, p.Stable, p.BehindMs, p.Error = Unknown, Unknown, Unknown, Unknown, "no answer"
 }
@@ -34,7 +36,7 @@ func heldAt(stable, ageMs int64) func(*PartitionLag) {
 
 func TestGroup_Causes(t *testing.T) {
 	names := map[Reason]string{NoMembers: "nobody", OpenTransaction: "transaction", Rebalancing: "rebalancing", Unassigned: "unassigned",
-		SlowMember: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent",
+		MemberBehind: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent",
 		Undiscovered: "undiscovered"}
 	for _, c := range []struct {
 		name, state string
@@ -48,6 +50,9 @@ func TestGroup_Causes(t *testing.T) {
 		{"of an unknown age", "Stable", []PartitionLag{at(0, 90, ageless)}, 10, ""},
 		{"slow", "Stable", []PartitionLag{at(0, 90), at(1, 80), at(2, 100)}, 30, "slow:30"},
 		{"without members", "Empty", []PartitionLag{at(0, 90, unowned, young)}, 10, "nobody:10"},
+		{"with old event times", "Stable", []PartitionLag{at(0, 90, eventTime)}, 10, ""},
+		{"between two checkpoints", "Empty", []PartitionLag{at(0, 90, unowned, moving)}, 10, ""},
+		{"read beside the members", "Stable", []PartitionLag{at(0, 90, unowned, moving)}, 10, ""},
 		{"expired in part", "Empty", []PartitionLag{at(0, 4, unowned)}, 96, "nobody:90 expired:6"},
 		{"expired as a whole", "Stable", []PartitionLag{at(0, 4, empty, ageless)}, 96, "expired:96"},
 		{"at a transaction", "Stable", []PartitionLag{at(0, 90, heldAt(90, 100))}, 10, "transaction:10"},

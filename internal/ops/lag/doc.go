@@ -21,6 +21,9 @@
 //	ages.go          the age of the oldest unconsumed record
 //	causes.go        why a group lags
 //	member_causes.go the causes that follow from a group's history
+//	progress.go      whether committed offsets move, and how long records have waited
+//	refusals.go      the consumers that the brokers refuse, or that a quota limits
+//	expired.go       whether a committed offset is really below the log start offset
 //	history.go       the coordinator's history of a group
 //	hot_partitions.go  the partitions that get most records of their topic
 //	subscriptions.go the partitions that nobody reads because subscriptions differ

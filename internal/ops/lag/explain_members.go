@@ -20,8 +20,12 @@ func (g *Group) streakText(s clienthistory.Streak) string {
 }
 
 // firstPartitions returns the offsets of the first few partitions of a cause.
-func (g *Group) firstPartitions(c Cause) (list []PartitionLag) {
-	for _, at := range c.Places[:min(len(c.Places), evidenceShown)] {
+func (g *Group) firstPartitions(c Cause) []PartitionLag {
+	return g.partitionsAt(c.Places[:min(len(c.Places), evidenceShown)])
+}
+
+func (g *Group) partitionsAt(places []TopicPartition) (list []PartitionLag) {
+	for _, at := range places {
 		if i, ok := slices.BinarySearchFunc(g.Offsets, PartitionLag{TopicPartition: at}, byPartition); ok {
 			list = append(list, g.Offsets[i])
 		}
@@ -62,9 +66,6 @@ func (x *Explanation) explainDepartures(g *Group, c Cause) {
 	}
 	for _, p := range g.firstPartitions(c) {
 		x.observeUnchanged(g, p)
-		if c.Reason == PoisonRecord {
-			x.suggest(shell.Holdfast("group seek", g.Group).With("--topic", p.Topic, "-p", p.Partition, "--to", p.Committed+1))
-		}
 	}
 	if c.Reason == PoisonRecord && len(c.Places) > 1 {
 		x.observe("The broker cannot tell which of these %d partitions makes the members fail.", len(c.Places))
@@ -77,6 +78,17 @@ func (x *Explanation) observeUnchanged(g *Group, p PartitionLag) {
 	x.observe("The committed offset of %s has been %d since %s (%s) or earlier, with %s waiting.", p.label(), p.Committed, since,
 		units.Millis(p.UnchangedMs), units.Plural(p.Lag, "record"))
 	x.suggest(readCommand(p, 1))
+}
+
+// observeLastMove says for how long none of a cause's committed offsets has changed, if the coordinator knows that.
+func (x *Explanation) observeLastMove(g *Group, c Cause) {
+	var ages []int64
+	for _, p := range g.partitionsAt(c.Places) {
+		ages = append(ages, p.UnchangedMs)
+	}
+	if len(ages) > 0 && slices.Min(ages) >= time.Minute.Milliseconds() {
+		x.observe("The committed offsets of these partitions have not changed for %s.", units.Millis(slices.Min(ages)))
+	}
 }
 
 func readCommand(p PartitionLag, records int64) shell.Command {
@@ -120,12 +132,16 @@ func (x *Explanation) explainMemberLag(g *Group, c Cause) {
 			x.suggest(readCommand(p, min(sample, p.Lag)))
 		}
 	default:
-		x.Summary = fmt.Sprintf("Slow member: %s is %s and %s behind", who, units.Plural(c.Records, "record"), units.Millis(c.BehindMs))
+		var waitedMs int64
+		for _, p := range g.partitionsAt(c.Places) {
+			waitedMs = max(waitedMs, p.WaitedMs)
+		}
+		x.Summary = fmt.Sprintf("%s is %s behind, and the oldest has waited for at least %s", who, units.Plural(c.Records, "record"),
+			units.Millis(waitedMs))
 		if len(g.Members) > 1 && !g.has(func(p PartitionLag) bool {
 			return p.Member != c.Member.Member && !p.IsIdle() && (p.BehindMs == Unknown || p.BehindMs >= NormalDelay.Milliseconds())
 		}) {
 			x.observe("No other member is behind.")
 		}
-		x.suggest(shell.Holdfast("quota list"))
 	}
 }

@@ -22,6 +22,7 @@ type Explanation struct {
 
 var reasonNames = map[Reason]string{
 	StuckSharePartition:    "stuck",
+	ConsumerRefused:        "consumer refused",
 	DuplicateInstance:      "duplicate instance id",
 	PollTimeout:            "poll timeout",
 	PoisonRecord:           "possible poison record",
@@ -39,7 +40,7 @@ var reasonNames = map[Reason]string{
 	Undiscovered:           "not discovered",
 	StalledPartition:       "stalled partition",
 	HotPartition:           "hot partition",
-	SlowMember:             "slow member",
+	MemberBehind:           "member behind",
 	NoProgress:             "no progress committed",
 	ExpiredUnread:          "expired unread",
 	MayHaveExpired:         "may have expired",
@@ -51,14 +52,21 @@ var reasonNames = map[Reason]string{
 	NoAnswer:               "no answer",
 }
 
+// IsObservation reports whether the reason only states what was seen, so that a healthy application can have it too.
+func (r Reason) IsObservation() bool {
+	return slices.Contains([]Reason{NoMembers, OpenTransaction, PendingOffsets, PendingRevocation, Rebalancing, Unassigned, Undiscovered,
+		MemberBehind, NoProgress, NoShareState, NoCommit}, r)
+}
+
 // String returns the name under which the manual lists the reason.
 func (r Reason) String() string { return reasonNames[r] }
 
 var remedies = map[Reason]string{
+	ConsumerRefused:   "Correct what the error names, and restart the consumers that have stopped.",
 	DuplicateInstance: "Give each process its own group.instance.id, or stop one of them.",
 	PollTimeout:       "If processing is slow, poll fewer records at a time (max.poll.records), or raise max.poll.interval.ms.",
-	PoisonRecord: "Check the application's log, because a crash for another reason looks the same. The failing record is at the " +
-		"committed offset or soon after it. To skip a record, stop the consumers, and run the seek command with --yes.",
+	PoisonRecord: "Check the application's log, because a crash for another reason looks the same. A failing record is at the " +
+		"committed offset or soon after it.",
 	MembersLeaving: "Check the application's log for crashes, restarts, long pauses and network errors.",
 	RepeatedRejoins: "Check whether the application keeps changing its subscription, or whether topics that match its pattern " +
 		"keep being created and deleted.",
@@ -66,24 +74,24 @@ var remedies = map[Reason]string{
 		"A silent member is removed when its session expires.",
 	RefusedJoin:            "Correct what the refusal names, and restart the client.",
 	DifferentSubscriptions: "Subscribe all members to the same topics, or give each application its own group.id.",
-	NoMembers: "Start the group's consumers. They resume at the committed offsets, unless retention has deleted those records. " +
-		"A consumer that uses assign() commits offsets without being a member.",
+	NoMembers: "A stopped application looks the same as a scheduled job between two runs, or as a consumer that uses assign() and " +
+		"commits rarely. If consumers should be running, check them and their logs. They resume at the committed offsets.",
 	OpenTransaction:   "Consumers with read_committed stop at the transaction's first record until it commits, aborts or times out.",
 	PendingOffsets:    "A member that is newly assigned one of these partitions waits until the transaction ends.",
 	PendingRevocation: "The old owner is busy between two polls. The coordinator removes it when its max.poll.interval.ms expires.",
 	Rebalancing:       "A rebalance should take seconds. If rebalances are long or frequent, a member polls too late or keeps restarting.",
-	Unassigned: "The group has committed offsets for these partitions, but no member is assigned the topic. If the group has " +
-		"stopped reading it on purpose, delete the offsets.",
+	Unassigned: "The group has committed offsets for these partitions, but no member is assigned the topic. If it should still " +
+		"read the topic, check the application's subscription.",
 	Undiscovered: "Consumers discover an added partition at their next metadata refresh, which takes up to five minutes by default. " +
 		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
 	StalledPartition: "The member may be blocked at a record, have paused the partition, or have only aborted " +
 		"records left. Check its log and the next record, or restart it.",
-	NoProgress: "This is normal for an application that commits rarely, as Flink does at its checkpoints, or that has only " +
-		"aborted records left. If it should have committed by now, check its log and the next record.",
+	NoProgress: "The member may be blocked, commit rarely, or have only aborted records left. If it should have committed by " +
+		"now, check its log and the next record.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
 		"records over more keys, or process them faster.",
-	SlowMember: "If its committed offsets advance, the member is catching up or is slower than the producers. If the list of " +
-		"quotas shows the member as throttled, raise its quota. Otherwise more members help, up to one for each partition.",
+	MemberBehind: "If the lag falls, the member is catching up. Otherwise it is slower than the producers, and more members " +
+		"help, up to one for each partition.",
 	ExpiredUnread: "Retention or DeleteRecords removed the records. The lag still includes them. The consumers resume according to " +
 		"auto.offset.reset. With latest, they also skip the remaining records.",
 	BeyondEnd: "The offsets were set by hand, or a recovery discarded records. The group may never read new records below these " +
@@ -97,7 +105,7 @@ var remedies = map[Reason]string{
 const causesShown = 8
 
 // ShownCauses returns the causes to show and the number omitted. The first cause of each reason is always kept, so
-// that twenty slow members cannot hide expired records.
+// that twenty lagging members cannot hide expired records.
 func (g *Group) ShownCauses() (list []Cause, more int) {
 	all := g.Causes()
 	for i, c := range all {
@@ -115,6 +123,8 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.Evidence = append(x.Evidence, g.eventSentence(e))
 	}
 	switch c.Reason {
+	case ConsumerRefused:
+		x.explainRefusedConsumer(c)
 	case DuplicateInstance, RefusedJoin:
 		x.explainRefusal(c)
 	case PollTimeout, PoisonRecord, MembersLeaving:
@@ -123,8 +133,12 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.Summary = "Members keep asking for rebalances: " + g.streakText(g.History.Rejoins)
 	case RebalanceHeldUp:
 		x.explainWait(g.History.Wait)
-	case StalledPartition, HotPartition, SlowMember, NoProgress:
+	case StalledPartition, HotPartition, MemberBehind, NoProgress:
 		x.explainMemberLag(g, c)
+		x.observeAccess(g, c)
+	case NoMembers, Unassigned, NoCommit:
+		x.explainPartitions(g, c)
+		x.observeAccess(g, c)
 	default:
 		x.explainPartitions(g, c)
 	}
@@ -148,7 +162,8 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		if !g.IsLagWhole() {
 			records = "at least " + records
 		}
-		x.Summary = "The group has no members: nobody reads " + records
+		x.Summary = "The group has no members, and a lag of " + records
+		x.observeLastMove(g, c)
 	case OpenTransaction:
 		x.Summary = "An open transaction holds back " + records
 		if c.By == nil {
@@ -167,8 +182,8 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 	case Rebalancing:
 		x.Summary = "The group is rebalancing: " + records + " in partitions that have no owner yet"
 	case Unassigned:
-		x.Summary = "No member reads partitions with " + units.Plural(c.Records, "unread record")
-		x.suggest(shell.Holdfast("group offset-delete", g.Group).With("--topic", c.Places[0].Topic, "--dry-run"))
+		x.Summary = "No member is assigned partitions with " + units.Plural(c.Records, "unread record")
+		x.observeLastMove(g, c)
 	case Undiscovered:
 		x.Summary = "The members read the topic, but not its partitions with " + units.Plural(c.Records, "unread record")
 	case ExpiredUnread:

@@ -53,8 +53,9 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 		"Java polls late": {stableGroup(stuck, history.Event{Kind: history.Left, ClientReason: "consumer poll timeout has expired."}),
 			"poll timeout", "leaving because they exceed"},
 		"librdkafka polls late":  {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "poll timeout", "possibly"},
-		"crashes at a record":    {stableGroup(stuck, crash), "possible poison record", "group seek 'my group' --topic t -p 0 --to 91"},
-		"closes at a record":     {stableGroup(stuck, closed), "possible poison record", "consume t -p 0 -o 90 -n 1"},
+		"crashes at a record":    {stableGroup(stuck, crash), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"closes at a record":     {stableGroup(stuck, closed), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"a job and an old event": {g: stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.BehindMs, p.WaitedMs = 20_000, 0 }), closed)},
 		"crashes with progress":  {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
 		"commits nothing":        {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
 		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
@@ -80,21 +81,60 @@ func TestCauses_BlameAMemberOnlyWithEvidence(t *testing.T) {
 		otherOwner                        string
 		want                              string
 	}{
-		"soon after a rare commit":  {15, 15, 15, "m", "no progress committed"},
+		"soon after a rare commit":  {15, 15, 15, "m", ""},
 		"long after a rare commit":  {290, 290, 290, "m", "no progress committed"},
 		"idle at the last commit":   {40, 3600, 50, "m", "no progress committed"},
 		"another member commits":    {55, 55, 1, "n", "no progress committed"},
 		"commits another partition": {55, 55, 1, "m", "stalled partition"},
-		"behind at its last commit": {300, 15, 15, "m", "slow member"},
+		"behind at its last commit": {300, 15, 15, "m", "member behind"},
 	} {
 		p, other := at(0, 90), at(1, 100)
-		p.BehindMs, p.UnchangedMs = c.behind*1000, c.unchanged*1000
+		p.BehindMs, p.WaitedMs, p.UnchangedMs = c.behind*1000, c.behind*1000, c.unchanged*1000
 		other.UnchangedMs, other.Member = c.otherUnchanged*1000, c.otherOwner
 		g := stableGroup(p)
 		g.Offsets = append(g.Offsets, other)
 		if cause, text := explained(g); cause != c.want {
 			t.Errorf("%s: %q: %s", name, cause, text)
 		}
+	}
+}
+
+func TestCauses_NameADenialOnlyIfTheMemberNeedsTheTopic(t *testing.T) {
+	denied := history.Restriction{ClientID: "app", Host: "/h1", User: "User:ann", DeniedTopics: []string{"t"}}
+	limited := history.Restriction{ClientID: "app", Host: "/h1", User: "User:ann",
+		Quotas: []history.Quota{{Name: "consumer_byte_rate", Limit: 1024}}}
+	owned := func(p *PartitionLag) { p.Client, p.Host = "app", "/h1" }
+	for name, c := range map[string]struct {
+		p            PartitionLag
+		access       history.Access
+		isSubscribed bool
+		cause, text  string
+	}{
+		"owns it":         {at(0, 90, owned, unchanged), restricted(denied), true, "consumer refused", "deny User:ann Read on topic t"},
+		"never began":     {at(0, -1, unowned), restricted(denied), true, "consumer refused", "deny User:ann Read on topic t"},
+		"another owns it": {at(0, 100), restricted(denied), true, "", ""},
+		"has left it":     {at(0, 90, unowned), restricted(denied), false, "not assigned", "deny User:ann Read on topic t"},
+		"has a quota":     {at(0, 90, owned), restricted(limited), true, "member behind", "consumer_byte_rate=1024"},
+		"an ample quota":  {at(0, 90, owned, young), restricted(limited), true, "", ""},
+		"may not look":    {at(0, 90, unchanged), history.Access{HidesACLs: true}, true, "no progress committed", "was not checked"},
+	} {
+		g := stableGroup(c.p)
+		g.History.Access, g.subscribed = c.access, map[string]bool{"t": c.isSubscribed}
+		if cause, text := explained(g); cause != c.cause || !strings.Contains(text, c.text) {
+			t.Errorf("%s: %q: %s", name, cause, text)
+		}
+	}
+}
+
+func restricted(r history.Restriction) history.Access {
+	return history.Access{Restrictions: []history.Restriction{r}}
+}
+
+func TestCauses_OfOffsetsThatMovedUntilTheMembersLeft(t *testing.T) {
+	g := stableGroup(at(0, 90, unowned, moving), history.Event{Kind: history.Left, IsLast: true})
+	g.Members, g.State, g.History.Departures = nil, "Empty", nil
+	if cause, text := explained(g); cause != "no members" {
+		t.Errorf("%q: %s", cause, text)
 	}
 }
 
@@ -138,6 +178,8 @@ func TestCauses_OfDifferentSubscriptions(t *testing.T) {
 func FuzzApplyHistory(f *testing.F) {
 	f.Add(`{"events":[{"event":"refused","client":"\u001b[2J","detail":"\n","client_reason":"\n","other":{"host":"\n"}}]}`)
 	f.Add(`{"departures":[{"event":"\n"},{}],"rejoins":{"count":1},"wait":{"count":1,"elapsed_ms":99999,"members":[{"member":"\n"}]}}`)
+	f.Add(`{"events":[{"event":"refused","request":"\n","member":"m"}],"access":{"restrictions":[{"client":"app","host":"/h1",` +
+		`"user":"\n","group_denied":true,"denied_topics":["\n"],"quotas":[{"name":"\n"}]}]},"progress":{"t":{"0":{"ends":[{}]}}}}`)
 	f.Fuzz(func(t *testing.T, encoded string) {
 		g := stableGroup(at(0, 90))
 		if g.applyHistory([]byte(encoded)) != nil {

@@ -39,7 +39,8 @@ type Group struct {
 	Members     []Member `json:"members"`
 	Lag         int64    `json:"lag"`        // Lag is the number of unconsumed records in all partitions, or Unknown.
 	StableLag   int64    `json:"stable_lag"` // StableLag is the lag counted only up to the last stable offsets.
-	// BehindMs is the age of the oldest unconsumed record. It is 0 if there is none, and may be Unknown.
+	// BehindMs is the age of the oldest unconsumed record: that of its timestamp, unless the coordinator's history shows
+	// that the record arrived at another time. It is 0 if there is no such record, and may be Unknown.
 	BehindMs int64 `json:"behind_ms"`
 	// Unread is the number of offsets that were deleted before the group read them.
 	Unread  int64          `json:"expired_unread"`
@@ -47,7 +48,7 @@ type Group struct {
 	Pending []Pending      `json:"pending_offsets,omitempty"`
 	// Missed holds the offset ranges that the group has missed. FindMissed sets it.
 	Missed []Missed `json:"missed,omitempty"`
-	// History holds the group's recent rebalances and refused joins. FindHistory sets it.
+	// History holds the group's recent rebalances and refused requests. FindHistory sets it.
 	History *clienthistory.Report `json:"history,omitempty"`
 	// Explanations holds the causes of a consumer group's lag in words, if the caller has added them with ExplainCause.
 	Explanations []Explanation `json:"causes,omitempty"`
@@ -77,6 +78,7 @@ type Group struct {
 	payloadBytes int  // payloadBytes is the size of the members' subscriptions and assignments.
 	// subscriptions has a sentence for each of the first few different subscriptions.
 	subscriptions []string
+	subscribed    map[string]bool // subscribed has the existing topics that the members name.
 }
 
 // IsLagWhole reports whether Lag is known and includes every partition that has records.
@@ -120,14 +122,21 @@ type PartitionLag struct {
 	Error     string       `json:"error,omitempty"`
 	// UnchangedMs is for at least how long the committed offset has had its value. It is 0 if that is unknown.
 	UnchangedMs int64 `json:"unchanged_ms,omitempty"`
-	Hot         *Skew `json:"hot,omitempty"` // Hot is set if the partition gets most records of its topic.
+	// WaitedMs is for at least how long the oldest unconsumed record has been in the log, whatever its timestamp says.
+	WaitedMs int64 `json:"waited_ms,omitempty"`
+	Hot      *Skew `json:"hot,omitempty"` // Hot is set if the partition gets most records of its topic.
 
 	// Queue holds the record counts of the share-partition. It is nil unless a share group has a state for the
 	// partition.
 	Queue *ShareStats        `json:"queue,omitempty"`
 	Stuck *healthcheck.Stuck `json:"stuck,omitempty"`
 
-	route route
+	route    route
+	progress clienthistory.Progress
+	// nextRecord is the offset of the oldest unconsumed record, which may follow transaction markers. FindAges sets it.
+	nextRecord int64
+	// isCommitPending is true if the log starts after Committed, but a transaction is about to replace that offset.
+	isCommitPending bool
 	// asOf is when the committed offset was fetched. Ages are measured at that time, because the group may have
 	// advanced since.
 	asOf time.Time
@@ -150,7 +159,7 @@ func (p PartitionLag) Expired() int64 {
 	if p.Queue != nil {
 		return max(0, p.Queue.Expired)
 	}
-	if p.Committed < 0 {
+	if p.Committed < 0 || p.isCommitPending {
 		return 0
 	}
 	return max(0, p.Start-p.Committed)
@@ -205,6 +214,12 @@ func groupOf(d groupDescription, committed kadm.OffsetResponses, m *logOffsets, 
 	// A coordinator describes no subscriptions during a rebalance, so without offsets the group's topics are not known.
 	if d.usesConsumerFormat() && len(g.Offsets) == 0 && (d.State == "PreparingRebalance" || d.State == "CompletingRebalance") {
 		g.hasUnseen = true
+	}
+	g.subscribed = map[string]bool{}
+	for topic := range d.topics {
+		if name, exists := names[topic]; exists {
+			g.subscribed[name] = true
+		}
 	}
 	g.compareSubscriptions(d)
 	g.sumUp()

@@ -31,9 +31,13 @@ func (g *Group) applyHistory(encoded []byte) error {
 	}
 	for i := range g.Offsets {
 		p := &g.Offsets[i]
-		p.UnchangedMs = r.UnchangedMs[p.Topic][p.Partition]
+		p.UnchangedMs, p.progress = r.UnchangedMs[p.Topic][p.Partition], r.Progress[p.Topic][p.Partition]
+		p.applyArrival()
 	}
-	r.UnchangedMs, g.History = nil, &r
+	r.UnchangedMs, r.Progress, g.History = nil, nil, &r
+	if g.Err == nil {
+		g.sumUp()
+	}
 	return nil
 }
 
@@ -50,7 +54,7 @@ func (g *Group) eventsWithin(age time.Duration, kinds ...clienthistory.Kind) (li
 	return list
 }
 
-// LastRefusal returns a sentence about the latest refused join, or "". It may explain why a group does not exist.
+// LastRefusal returns a sentence about the latest refused request, or "". It may explain why a group does not exist.
 func (g *Group) LastRefusal() string {
 	if refused := g.eventsWithin(refusalAge, clienthistory.Refused); len(refused) > 0 {
 		// The sentence quotes the client, and becomes part of an error, in which backticks mark a command to run.
@@ -69,6 +73,9 @@ func EventText(e clienthistory.Event) string {
 	if e.Kind == clienthistory.ByCoordinator {
 		text = "the coordinator"
 	}
+	if e.Request != "" {
+		text = "a " + display.Clean(string(e.Request)) + " of " + text
+	}
 	text += " " + e.Kind.Phrase()
 	if e.Kind == clienthistory.Left && e.JoinedAt > 0 {
 		text += " after " + units.Millis(int64(e.Time-e.JoinedAt))
@@ -78,6 +85,9 @@ func EventText(e clienthistory.Event) string {
 	}
 	if e.Repeats > 0 {
 		text += fmt.Sprintf(" (%d times)", e.Repeats+1)
+	}
+	if e.HasEnded {
+		text += ", and later accepted"
 	}
 	if e.Detail != "" {
 		text += ": " + display.Clean(e.Detail)

@@ -8,19 +8,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-const (
-	// refusalAge is for how long a refused or fenced member is reported. Many clients give up after one refusal.
-	refusalAge = 10 * time.Minute
-	// stallAge is for how long a member must go on committing other partitions, while a record waits, to count as stalled.
-	stallAge = 30 * time.Second
-)
+// refusalAge is for how long a refused or fenced member is reported. Many clients give up after one refusal.
+const refusalAge = 10 * time.Minute
 
 // memberCauses returns the causes that follow from the coordinator's history. `explainsLag` is true if one of them
-// keeps all members from working, so that none of them should be called slow.
+// keeps all members from working, so that none of them should be called slow. ConsumerRefused comes first.
 func (g *Group) memberCauses() (list []Cause, explainsLag bool) {
 	h := g.History
 	if h == nil {
 		return nil, false
+	}
+	refused, isRefused := g.refusedCause()
+	if isRefused {
+		list = append(list, refused)
 	}
 	duplicates, refusals := g.openRefusals()
 	switch {
@@ -31,7 +31,7 @@ func (g *Group) memberCauses() (list []Cause, explainsLag bool) {
 			Events: g.eventsWithin(refusalAge, clienthistory.Rejoined, clienthistory.Resubscribed)})
 	}
 	areTakeovers := len(duplicates) > 0 && every(h.Departures, func(e clienthistory.Event) bool { return e.Kind == clienthistory.Replaced })
-	if c, ok := g.departureCause(); ok && !areTakeovers {
+	if c, ok := g.departureCause(); ok && !areTakeovers && !isRefused { // Many consumers exit when they are refused.
 		list, explainsLag = append(list, c), true
 	}
 	if h.Wait.Count > 0 && h.Wait.ElapsedMs >= NormalDelay.Milliseconds() {
@@ -56,7 +56,7 @@ func (g *Group) openRefusals() (duplicates, refusals []clienthistory.Event) {
 			return j.Time > e.Time && j.ClientID == e.ClientID && j.Host == e.Host && j.Instance == e.Instance
 		})
 		switch {
-		case hasJoined:
+		case hasJoined, e.HasEnded, e.Request != "":
 		case e.Code == kafka.ErrUnreleasedInstanceID:
 			// If the other member has gone, it was probably the same consumer before a crash.
 			if slices.ContainsFunc(g.Members, func(m Member) bool { return m.Member == e.Other.Member }) {
@@ -95,24 +95,4 @@ func (g *Group) departureCause() (c Cause, ok bool) {
 		return Cause{}, false
 	}
 	return c, true
-}
-
-// hasWaited reports whether the committed offset has been unchanged, with a readable record after it, for so long.
-func (p PartitionLag) hasWaited(ms int64) bool {
-	waitsForTransaction := p.IsHeld() && p.Committed == p.Stable
-	return p.Lag > 0 && p.Committed >= p.Start && !waitsForTransaction && min(p.UnchangedMs, p.BehindMs) >= max(ms, 1)
-}
-
-// slowReason says why the member that owns partition p is behind.
-func (c *causeCollector) slowReason(p PartitionLag) Reason {
-	wasCurrentAtCommit := p.BehindMs-p.UnchangedMs < NormalDelay.Milliseconds()
-	switch {
-	case c.isSettled && p.hasWaited(c.progressAgeMs[p.Member]+stallAge.Milliseconds()):
-		return StalledPartition
-	case p.hasWaited(stallAge.Milliseconds()), wasCurrentAtCommit && p.hasWaited(NormalDelay.Milliseconds()):
-		return NoProgress
-	case p.Hot != nil:
-		return HotPartition
-	}
-	return SlowMember
 }

@@ -150,6 +150,7 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 		}
 		list[i] = groupOf(d, committed[name].Fetched, m, asOf, topics.each)
 	}
+	s.confirmExpired(ctx, list)
 	s.findShares(ctx, list)
 	s.findAddedLags(ctx, list)
 	return list

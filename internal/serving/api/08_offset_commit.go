@@ -28,11 +28,11 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if !a.may(r.Conn, r.Header.Key, "Group", q.Group) {
-		return respond(r, newCommitting(a, r, &q).response(kafka.ErrGroupAuthorizationFailed, nil)), nil
+		return respond(r, a.noteCommit(r, &q, newCommitting(a, r, &q).response(kafka.ErrGroupAuthorizationFailed, nil))), nil
 	}
 	c := newCommitting(a, r, &q)
 	if len(c.known) == 0 {
-		return respond(r, c.response(kafka.ErrNone, nil)), nil
+		return respond(r, a.noteCommit(r, &q, c.response(kafka.ErrNone, nil))), nil
 	}
 	accepted := q
 	accepted.Topics = c.known
@@ -42,7 +42,7 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 		if parts[0].Code != kafka.ErrNone {
 			return c.response(parts[0].Code, nil)
 		}
-		return c.response(kafka.ErrNone, parts[0].Value.(*wire.OffsetCommitResponse))
+		return a.noteCommit(&g.request, &q, c.response(kafka.ErrNone, parts[0].Value.(*wire.OffsetCommitResponse)))
 	}, a.o.Coord.CommitFrom(g.waiter, connectionOf(r), r.Header.Version, &accepted))
 }
 

@@ -5,6 +5,7 @@ package api
 //	3 static members (KIP-345); 4 flexible
 
 import (
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -16,13 +17,16 @@ func (a *API) heartbeat(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if !a.may(r.Conn, r.Header.Key, "Group", q.Group) {
+		a.noteRequest(r, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrGroupAuthorizationFailed)
 		return respond(r, &wire.HeartbeatResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		switch parts[0].Code {
 		case kafka.ErrNone:
-			return parts[0].Value.(*wire.HeartbeatResponse)
+			out := parts[0].Value.(*wire.HeartbeatResponse)
+			a.noteRequest(&g.request, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrorCode(out.ErrorCode))
+			return out
 		case kafka.ErrCoordinatorLoadInProgress:
 			// As in Kafka: a member must not give its place up because the broker has
 			// just started.

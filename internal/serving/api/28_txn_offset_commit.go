@@ -95,7 +95,7 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	}
 	from, _ := o.Value.(*wire.OffsetCommitResponse)
 	out := wire.NewTxnOffsetCommitResponse()
-	for i, t := range parts.response(o.Code, from).Topics {
+	for i, t := range c.a.noteCommit(c.request, parts.q, parts.response(o.Code, from)).Topics {
 		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			// A rejected partition keeps its own error, regardless of the commit's result.

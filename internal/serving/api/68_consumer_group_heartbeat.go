@@ -16,6 +16,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/coordinator/groupsvc"
@@ -36,7 +37,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	if no != nil {
 		a.fail(r)
 		a.complainOfHeartbeat(r, q.Group, no.Code, no.Why)
-		a.noteRefusedJoin(r, &q, no.Code)
+		a.noteRefusedHeartbeat(r, &q, no.Code)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
 	g, version := a.newGrouped(r, 1, groupWait), r.Header.Version
@@ -45,6 +46,9 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 			return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
 		}
 		out := parts[0].Value.(*wire.ConsumerGroupHeartbeatResponse)
+		if q.MemberEpoch > 0 { // The coordinator records a refused join itself.
+			a.noteRequest(&g.request, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrorCode(out.ErrorCode))
+		}
 		if out.ErrorMessage != nil {
 			a.complainOfHeartbeat(&g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}

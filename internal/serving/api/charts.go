@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/chart"
@@ -17,6 +18,8 @@ import (
 type Charts interface {
 	// Report returns the chart. A group's lag includes only the topics for which mayDescribe returns true.
 	Report(ctx context.Context, q chart.Query, mayDescribe func(topic string) bool) (chart.Report, error)
+	// EarlierEnds tells when the records of a partition arrived, from `offset` on, if a group of this broker reads it.
+	EarlierEnds(p kafka.TopicIDPartition, offset kafka.Offset) []clienthistory.EarlierEnd
 }
 
 func (a *API) reportChart(r *Request, query string) (*Reply, Pending) {

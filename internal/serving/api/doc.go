@@ -78,7 +78,8 @@
 //	acks.go           acks.policy
 //	retention_groups.go  what retention.groups changes for clients
 //	truncated_logs.go  offsets whose log may have lost records
-//	group_history.go  why groups have rebalanced
+//	group_history.go  why groups have rebalanced, and which of their requests were refused
+//	group_access.go   the ACLs and quotas of a group's consumers
 //	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused

@@ -2,7 +2,6 @@ package api
 
 import (
 	"encoding/json"
-	"maps"
 
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupsvc"
@@ -13,17 +12,62 @@ import (
 // withHistory returns a group's description with its history in a tagged field. The history names only the topics
 // whose committed offsets the client may fetch.
 func (a *API) withHistory(c *Conn, d groupsvc.Described) wire.DescribeGroupsResponseGroup {
-	maps.DeleteFunc(d.History.UnchangedMs, func(topic string, _ map[int32]int64) bool {
-		return !a.sees(c, wire.KeyOffsetFetch, "Topics", topic)
-	})
-	d.Group.History, _ = json.Marshal(d.History) // strings and integers cannot fail
+	for topic, partitions := range d.History.Progress {
+		if a.sees(c, wire.KeyOffsetFetch, "Topics", topic) {
+			a.addEarlierEnds(topic, partitions)
+			continue
+		}
+		delete(d.History.Progress, topic)
+		delete(d.History.UnchangedMs, topic)
+	}
+	d.History.Access = a.accessOf(c, d)
+	d.Group.History, _ = json.Marshal(d.History) // strings and finite numbers cannot fail
 	return d.Group
 }
 
-// noteRefusedJoin adds a join that checkedHeartbeat has refused to the group's history, unless the client has no access
-// to the group. The error message is left out, because it may name a principal and a topic.
-func (a *API) noteRefusedJoin(r *Request, q *wire.ConsumerGroupHeartbeatRequest, code kafka.ErrorCode) {
-	if q.MemberEpoch == 0 && code != kafka.ErrGroupAuthorizationFailed {
+func (a *API) addEarlierEnds(topic string, partitions map[int32]clienthistory.Progress) {
+	t := a.o.Quorum.Image().Served().TopicByName(topic)
+	if t == nil || a.o.Charts == nil {
+		return
+	}
+	for index, p := range partitions {
+		p.Ends = a.o.Charts.EarlierEnds(kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(index)}, kafka.Offset(p.Offset))
+		partitions[index] = p
+	}
+}
+
+// noteRequest adds the result of a heartbeat or a commit to the group's history.
+func (a *API) noteRequest(r *Request, kind clienthistory.RequestKind, group, member string, code kafka.ErrorCode) {
+	from := memberCaller(r)
+	a.o.Coord.NoteRequest(group, clienthistory.Request{Kind: kind, Member: member, Code: code,
+		Sender:       clienthistory.Sender{ClientID: from.ClientID, Host: from.Host, Principal: from.Principal, UserGroups: from.UserGroups},
+		MayReadGroup: code == kafka.ErrNone || a.sees(r.Conn, wire.KeyHeartbeat, "Group", group)})
+}
+
+// noteCommit records the response to a commit, which it returns. One partition with a lasting error makes the commit
+// count as refused.
+func (a *API) noteCommit(r *Request, q *wire.OffsetCommitRequest, out *wire.OffsetCommitResponse) *wire.OffsetCommitResponse {
+	result, partitions := kafka.ErrNone, 0
+	for _, t := range out.Topics {
+		partitions += len(t.Partitions)
+		for _, p := range t.Partitions {
+			if code := kafka.ErrorCode(p.ErrorCode); code != kafka.ErrNone && !clienthistory.IsLastingRefusal(result) {
+				result = code
+			}
+		}
+	}
+	if partitions > 0 { // An empty commit gets no error, even from a client without access.
+		a.noteRequest(r, clienthistory.Commit, q.Group, q.MemberID, result)
+	}
+	return out
+}
+
+// noteRefusedHeartbeat adds a request that checkedHeartbeat has refused to the group's history. A join counts only if the
+// client has access to the group. The error message is left out, because it may name a principal and a topic.
+func (a *API) noteRefusedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest, code kafka.ErrorCode) {
+	if q.MemberEpoch > 0 {
+		a.noteRequest(r, clienthistory.Heartbeat, q.Group, q.MemberID, code)
+	} else if q.MemberEpoch == 0 && code != kafka.ErrGroupAuthorizationFailed {
 		from := caller(r)
 		a.o.Coord.NoteRefusal(q.Group,
 			clienthistory.Event{Code: code, Client: clienthistory.Client{Member: q.MemberID, ClientID: from.ClientID, Host: from.Host}})

@@ -5,6 +5,7 @@
 // # Invariants
 //
 //  1. Memory is bounded: TrafficLog holds at most TopicsMax topics, and LagLog at most PairsMax pairs of group and topic.
+//     EndLog holds at most PartitionsMax partitions.
 //  2. A topic without traffic has no entry. A group whose lag does not change keeps one value for each of its topics.
 //  3. A Point is complete only if every broker that contributes to it has measured that step. What was not measured is
 //     never reported as zero.

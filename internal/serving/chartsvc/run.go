@@ -188,6 +188,9 @@ func (s *Service) sample(ctx context.Context, now time.Time) (hasUnknown bool) {
 		s.lag.Set(now, name, lags)
 	}
 	ends, written := s.endsOfConsumedTopics(ctx)
+	s.mu.Lock()
+	s.ends.Add(s.now(), ends)
+	s.mu.Unlock()
 	s.o.EachGroup(func(name string, offsets []group.Position) { set(name, lagsOf(offsets, ends, written)) })
 	shares := map[string]topicLags{}
 	for _, x := range s.o.ShareLags(ctx) {

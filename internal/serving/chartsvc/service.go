@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -71,6 +72,7 @@ type Service struct {
 	mu      sync.Mutex
 	traffic *chart.TrafficLog
 	lag     chart.LagLog
+	ends    chart.EndLog
 	pace    pace
 }
 
@@ -101,6 +103,17 @@ func (s *Service) AddTraffic(counts []chart.Count) {
 		default:
 		}
 	}
+}
+
+// EarlierEnds returns the sampled high watermarks that tell when the records of a partition arrived, from `offset` on.
+func (s *Service) EarlierEnds(p kafka.TopicIDPartition, offset kafka.Offset) (list []clienthistory.EarlierEnd) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.now().UnixMilli()
+	for _, sample := range s.ends.Since(p, offset) {
+		list = append(list, clienthistory.EarlierEnd{AgeMs: now - int64(sample.At), End: int64(sample.End)})
+	}
+	return list
 }
 
 // Serve handles another broker's request for a route that begins with RoutePrefix.
