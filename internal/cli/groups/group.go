@@ -397,12 +397,18 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 	return cmd
 }
 
+// withoutOffsets says what a deletion of committed offsets can lose.
+const withoutOffsets = "Consumers that come back begin where auto.offset.reset says. With latest, they skip the records that they have not read."
+
 func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool) error {
 	p, err := plan.DeleteGroups(ctx, a.Conn, names...)
 	if err != nil {
 		return err
 	}
 	planned, offsets := a.showGroupDeletion(ctx, p)
+	if offsets > 0 {
+		a.Talk(withoutOffsets)
+	}
 	if dryRun {
 		return a.groupResults(planned, nil)
 	}
@@ -464,10 +470,11 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 					return a.deleteShareOffsets(ctx, adm, shareDeletePlan{args[0], topics, progress}, yes, dryRun)
 				}
 				plan, err := offsetPlan(ctx, adm, args[0], topics)
-				switch {
-				case err != nil:
+				if err != nil {
 					return err
-				case dryRun:
+				}
+				a.Talk(withoutOffsets)
+				if dryRun {
 					return a.groupResults(plan, nil)
 				}
 				return a.deleteOffsets(ctx, adm, plan, yes)

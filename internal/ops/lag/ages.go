@@ -57,12 +57,13 @@ const (
 	onlyMarkers
 	refused
 	forbidden   // forbidden means that the user may not read the topic.
+	justDeleted // justDeleted means that the record was deleted after the log start offset had been read.
 	onlyInStore // onlyInStore means that the record is evicted, and was not read.
 )
 
 // FindAges reads the first unconsumed record of each lagging partition, and stores its age in BehindMs. The age
-// stays Unknown if the leader does not respond in time, which Group.Unanswered counts, or if the user may not read
-// the topic.
+// stays Unknown if the leader does not respond in time, which Group.Unanswered counts, if the user may not read the
+// topic, or if the record has just been deleted.
 func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 	type start struct {
 		TopicPartition
@@ -291,6 +292,10 @@ func (q *probeQueue) take(part kmsg.FetchResponseTopicPartition, d kgo.Decompres
 		for len(*q) > 0 {
 			q.pop(forbidden)
 		}
+		return true
+	}
+	if part.ErrorCode == kerr.OffsetOutOfRange.Code {
+		q.pop(justDeleted)
 		return true
 	}
 	if part.ErrorCode != 0 {

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -73,5 +74,14 @@ func TestProbe_TheConsoleUnpacksOneSmallBatchAtATime(t *testing.T) {
 		if (&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{RecordBatches: gzipBatch(t, size)}, d); p.outcome != want {
 			t.Errorf("a record of %d bytes has the outcome %d, want %d", size, p.outcome, want)
 		}
+	}
+}
+
+// Retention may pass the offset between the two requests. The leader has then answered.
+func TestProbe_ADeletedRecordIsNoFailure(t *testing.T) {
+	p := probe{end: 1}
+	(&probeQueue{&p}).take(kmsg.FetchResponseTopicPartition{ErrorCode: kerr.OffsetOutOfRange.Code}, kgo.DefaultDecompressor())
+	if p.outcome != justDeleted {
+		t.Errorf("the outcome is %d", p.outcome)
 	}
 }
