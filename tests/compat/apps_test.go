@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -31,18 +32,21 @@ type app struct {
 	// ready is what it prints when it takes values. What comes while it still recovers its
 	// tables, it may drop.
 	ready string
+	// allowed are the alarms that are true of the app.
+	allowed []quiet.Allowance
 }
 
 // startsMax is how often a supervised app is started in one step.
 const startsMax = 5
 
 var apps = []app{
-	{client: pythonApp("Quix Streams", "quixstreams"), supervised: true},
-	{client: pythonApp("faust-streaming", "faust"), ready: "[^Worker]: Ready"},
-	{client: javaApp("Kafka Streams", "Streams")},
+	{client: pythonApp("Quix Streams", "quixstreams"), supervised: true, allowed: []quiet.Allowance{withoutIdempotence}},
+	{client: pythonApp("faust-streaming", "faust"), ready: "[^Worker]: Ready", allowed: []quiet.Allowance{withoutIdempotence}},
+	{client: javaApp("Kafka Streams", "Streams"), allowed: []quiet.Allowance{withoutLeaving}},
 	{client: javaApp("Spring's retry topics", "Retry")},
-	{client: javaApp("Kafka Connect", "Chain")},
-	{client: javaApp("MirrorMaker 2", "Mirror"), out: func(in string) string { return "source." + in }},
+	{client: javaApp("Kafka Connect", "Chain"), allowed: []quiet.Allowance{withoutIdempotence}},
+	{client: javaApp("MirrorMaker 2", "Mirror"), out: func(in string) string { return "source." + in },
+		allowed: []quiet.Allowance{withoutIdempotence}},
 }
 
 func pythonApp(name, sub string) client {
@@ -103,15 +107,17 @@ type copying struct {
 	name    string // of the application and its group
 	sent    int
 	log     string
+	watch   *quiet.Watcher
 }
 
-// place gives the app brokers of its own, and topics with four partitions.
+// place gives the app brokers of its own, and topics with four partitions. The caller must defer c.watch.End.
 func (a app) place(t *testing.T, p program, set ...string) (*copying, error) {
 	c := &copying{
 		t: t, app: a, program: p, in: topicName("in"), out: topicName("out"), name: topicName("app"),
 		log:   filepath.Join(rig.TempDir(t), "app.log"),
 		stand: cluster.Run(t, cluster.Options{Target: rig.DefaultTarget(t), Brokers: brokers(), Dir: rig.TempDir(t), Set: set}),
 	}
+	c.watch = watchCluster(t, c.stand, a.allowed...)
 	if a.out != nil {
 		c.out = a.out(c.in)
 	}
@@ -129,13 +135,14 @@ func (a app) copies(t *testing.T, p program) error {
 	if err != nil {
 		return err
 	}
+	defer c.watch.End()
 	for _, step := range []struct {
 		what string
 		do   func() error
 	}{
 		{"copy", func() error { return nil }},
 		{"copy after a restart of the program", func() error { return nil }},
-		{"copy while brokers are killed", c.killAll},
+		{"copy while brokers are killed", func() error { return c.watch.Outage(c.killAll) }},
 	} {
 		if err := c.step(step.do); err != nil {
 			return fmt.Errorf("%s: %w", step.what, err)

@@ -21,6 +21,7 @@ type broker struct {
 	addr, data string
 	stop       func()
 	cluster    *cluster.Cluster // with several brokers; addr is one of them then
+	places     []rig.Place      // places is empty for a broker that the test has not started.
 }
 
 // brokers is how many brokers the clients meet: HOLDFAST_COMPAT_BROKERS, or one.
@@ -49,12 +50,12 @@ func start(t *testing.T, set ...string) broker {
 	target := rig.DefaultTarget(t)
 	if n := brokers(); n > 1 {
 		c := cluster.Run(t, cluster.Options{Target: target, Brokers: n, Dir: rig.TempDir(t), Set: set})
-		return broker{addr: c.Nodes[0].Place.Addr, stop: func() {}, cluster: c}
+		return broker{addr: c.Nodes[0].Place.Addr, stop: func() {}, cluster: c, places: placesOf(c)}
 	}
 	p := rig.NewPlace(t, rig.TempDir(t))
 	p.Set = set
 	proc := rig.RunBroker(t, target, p)
-	return broker{addr: p.Addr, data: p.DataDir, stop: func() {
+	return broker{addr: p.Addr, data: p.DataDir, places: []rig.Place{p}, stop: func() {
 		if err := proc.Terminate(20 * time.Second); err != nil {
 			t.Errorf("clean stop: %v", err)
 		}

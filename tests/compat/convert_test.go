@@ -69,6 +69,8 @@ type converted struct {
 
 func converts(t *testing.T, p program) error {
 	stand := cluster.Run(t, cluster.Options{Target: rig.DefaultTarget(t), Brokers: brokers(), Dir: rig.TempDir(t), Set: quickGroups})
+	watch := watchCluster(t, stand)
+	defer watch.End()
 	addr, topic := stand.Addr(), topicName("convert")
 	if err := stand.CreateTopics(rig.Topic{Name: topic, Partitions: groupPartitions, Replicas: rig.DefaultReplicas}); err != nil {
 		return err
@@ -79,7 +81,7 @@ func converts(t *testing.T, p program) error {
 	if err := inTurn(c.join(classicProtocol), c.works("classic")); err != nil {
 		return err
 	}
-	c.kills = killInTurn(t, stand)
+	c.kills = killInTurn(t, stand, watch)
 	defer c.kills.stop()
 	for range rig.Rounds(t, 1, 4) {
 		err := inTurn(

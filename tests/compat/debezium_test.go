@@ -17,15 +17,21 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
+
+func debezium() app {
+	a := app{client: javaApp("Debezium for PostgreSQL", "Changes"), allowed: []quiet.Allowance{withoutIdempotence}}
+	a.dir = "programs/debezium"
+	return a
+}
 
 // Kafka Connect copies the changes of a PostgreSQL table to a compacted topic. While Connect is down, rows change,
 // and that topic and Connect's three internal topics are compacted. After a restart, Connect must find its
 // connector and its database position again, so that it takes no second snapshot and misses no change.
 func TestDebezium(t *testing.T) {
-	a := app{client: javaApp("Debezium for PostgreSQL", "Changes")}
-	a.dir = "programs/debezium"
+	a := debezium()
 	if !a.chosen() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1), or HOLDFAST_COMPAT_CLIENTS names it")
 	}
@@ -36,6 +42,7 @@ func TestDebezium(t *testing.T) {
 		if err != nil {
 			return err
 		}
+		defer c.watch.End()
 		c.env = append(c.env, "DATABASE_PORT="+db.port)
 		f := debeziumRun{copying: c, db: db, topic: c.name + ".public.stock"}
 		_, err = db.ask("create table stock (id int primary key, amount int); insert into stock select i, 0 from generate_series(1, 500) i")

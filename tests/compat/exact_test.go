@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -43,7 +44,8 @@ var exactApps = []exactApp{
 	{app: messageCopier(), pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Kafka Streams", "ExactStreams")}, pin: `<kafka>([0-9.]+)`},
 	{app: app{client: javaApp("Spring Kafka", "ExactSpring")}, pin: `spring-kafka</artifactId><version>([0-9.]+)`},
-	{app: app{client: javaApp("Kafka Connect", "ExactSource"), out: func(in string) string { return "source." + in }},
+	{app: app{client: javaApp("Kafka Connect", "ExactSource"), out: func(in string) string { return "source." + in },
+		allowed: []quiet.Allowance{withoutIdempotence}},
 		pin: `<kafka>([0-9.]+)`},
 	flink("Flink", "INCREMENTING"),
 	flink("Flink with pooled ids", "POOLING"),
@@ -109,6 +111,7 @@ func (a exactApp) copies(t *testing.T, p program) error {
 	if err != nil {
 		return err
 	}
+	defer c.watch.End()
 	c.env = append(c.env, fmt.Sprintf("KEYS=%d", keys))
 	addr := c.stand.Addr()
 	x := &exactCopy{app: a, copying: c, live: follow(t, addr, c.out, kgo.ReadCommitted())}
@@ -140,7 +143,7 @@ func (x *exactCopy) work() error {
 	if err := inTurn(x.start, x.progress); err != nil {
 		return err
 	}
-	x.kills = killInTurn(x.t, x.copying.stand)
+	x.kills = killInTurn(x.t, x.copying.stand, x.copying.watch)
 	defer x.kills.stop()
 	// A transaction that was open at a crash may still be committed, by a request in flight or from a checkpoint.
 	// If no transaction has been aborted yet, the program is killed up to three more times.
@@ -209,6 +212,7 @@ func (x *exactCopy) crash() error {
 	if err != nil {
 		return err
 	}
+	x.copying.watch.Allow(withoutLeaving)
 	x.process.Kill()
 	x.crashes++
 	before := x.copying.printed(x.app.resumes)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -144,6 +145,14 @@ func (r guideRun) wantCommitted(want int64) {
 // tooLarge matches each client's name for the error MESSAGE_TOO_LARGE.
 var tooLarge = regexp.MustCompile(`RecordTooLargeException|TOO_LARGE`)
 
+const refusalReason = "the test makes the topic refuse a record as too large"
+
+var refusedRecord = []quiet.Allowance{
+	{Source: quiet.Health, Codes: []string{"failed-sends"}, Matching: "topic orders: 1 send refused", Reason: refusalReason},
+	{Source: quiet.Doctor, Codes: []string{"failed-sends"}, Matching: `1 send refused \(MESSAGE_TOO_LARGE\)`, Reason: refusalReason},
+	{Source: quiet.Producers, Codes: []string{"refused"}, Matching: `: 1 record.*"orders", error code 10$`, Reason: refusalReason},
+}
+
 func (r guideRun) check() {
 	t, g := r.t, r.client
 	// Only one record is refused: Java's producer would split and resend a small batch of several records without end.
@@ -181,6 +190,7 @@ func TestGuideClientsAreSafe(t *testing.T) {
 			r := guideRun{t: t, client: g, page: page, installed: install(t, g.library).dir, place: rig.NewPlace(t, rig.TempDir(t))}
 			r.place.Set = []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"}
 			rig.RunBroker(t, rig.Holdfast{}, r.place)
+			defer quiet.Watch(t, []rig.Place{r.place}, refusedRecord...).End()
 			r.check()
 		})
 	}

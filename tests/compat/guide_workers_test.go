@@ -136,6 +136,7 @@ func TestGuideWorkersDoTheirJobs(t *testing.T) {
 	for _, g := range guideWorkers {
 		t.Run(g.language, func(t *testing.T) {
 			q := startGuideQueue(t, 1)
+			defer q.watch.End()
 			must(t, q.send("2", "seven", "3"))
 			worker := g.build(t, g.text(t, q.Nodes[0].Place.Addr))
 			supervise(t, worker)

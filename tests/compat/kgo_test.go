@@ -54,7 +54,7 @@ func TestKgoSuite(t *testing.T) {
 	suite.run(t, start(t, manyAttempts), "franz-go's own kgo tests"+onBrokers(), 0)
 	if brokers() > 1 {
 		b := start(t, append(quickGroups, manyAttempts)...) // for the same reason as the session timeouts in kgoPatches
-		defer killInTurn(t, b.cluster).stop()
+		defer killInTurn(t, b.cluster, nil).stop()
 		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 5)
 		if suite.pattern == "" || strings.Contains(suite.pattern, "Share") { // once, they would often end between two kills
 			suite.pattern, suite.count = "^TestShareGroup", rig.Rounds(t, 6, 12)

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -39,6 +40,7 @@ const (
 func TestQueueOutlastsOutage(t *testing.T) {
 	seed, began := rig.Seed(t), time.Now()
 	q, db := startGuideQueue(t, 3), newDatabase(t)
+	defer q.watch.End()
 	var programs []rig.Command
 	for i, g := range guideWorkers {
 		programs = append(programs, g.build(t, g.replace(t, g.text(t, q.Nodes[i].Place.Addr), g.output, g.toDatabase), g.database))
@@ -51,9 +53,11 @@ func TestQueueOutlastsOutage(t *testing.T) {
 	})
 	killedBrokers := repeat(t, brokerKills, func(turn int) error {
 		n := q.Nodes[turn%len(q.Nodes)]
-		n.Kill()
-		time.Sleep(3 * time.Second)
-		return n.Start()
+		return q.watch.Outage(func() error {
+			n.Kill()
+			time.Sleep(3 * time.Second)
+			return n.Start()
+		})
 	})
 	time.Sleep(beforeOutage)
 	db.beAway(outageLasts)
@@ -107,10 +111,12 @@ type guideQueue struct {
 	*cluster.Cluster
 	t      *testing.T
 	client *kgo.Client
+	watch  *quiet.Watcher
 }
 
 func startGuideQueue(t *testing.T, brokers int) *guideQueue {
 	q := &guideQueue{Cluster: cluster.Run(t, cluster.Options{Brokers: brokers, Dir: rig.TempDir(t)}), t: t}
+	q.watch = quiet.Watch(t, placesOf(q.Cluster))
 	q.run("topic", "create", "jobs", "-p", "6")
 	q.run("topic", "create", "dlq.jobs", "--set", "errors.deadletterqueue.group.enable=true")
 	q.run("group", "config", "set", "workers", "share.retry.backoff.ms=10000", "share.auto.offset.reset=earliest",

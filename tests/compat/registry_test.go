@@ -34,6 +34,7 @@ func TestRegistryStarts(t *testing.T) {
 		if err != nil {
 			return err
 		}
+		defer c.watch.End()
 		r := registry{copying: c, table: map[string]string{}, rng: rand.New(rand.NewPCG(rig.Seed(t), 0))}
 		r.client = rig.NewClient(t, c.stand.Addr(), kgo.DefaultProduceTopic(c.in))
 		alterTopic(t, r.client, c.in, "cleanup.policy", "compact")
@@ -86,11 +87,13 @@ func (r registry) change(all bool) error {
 			return fmt.Errorf("%d records for %d keys: %w", left, len(r.table), err)
 		}
 	}
-	r.stand.Nodes[r.rng.IntN(len(r.stand.Nodes))].Kill()
-	if err := r.stand.Start(); err != nil {
-		return err
-	}
-	return r.stand.WaitISR(time.Minute, r.in)
+	return r.watch.Outage(func() error {
+		r.stand.Nodes[r.rng.IntN(len(r.stand.Nodes))].Kill()
+		if err := r.stand.Start(); err != nil {
+			return err
+		}
+		return r.stand.WaitISR(time.Minute, r.in)
+	})
 }
 
 // starts runs the program once and checks the key-value table that it prints.

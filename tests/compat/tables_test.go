@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -38,9 +39,13 @@ var counters = []counter{
 		app: app{client: inCI(javaApp("Kafka Streams", "Words"))}, words: 2000, small: 60_000, full: 10_000_000,
 		restored: regexp.MustCompile(`restored (\d+) records from (\d+) bytes`),
 	},
-	{app: app{client: running(pythonApp("Quix Streams", "quixstreams"), "words.py")}, words: 200, small: 20_000, full: 20_000},
 	{
-		app:   app{client: running(pythonApp("faust-streaming", "faust"), "words.py"), ready: "[^Worker]: Ready"},
+		app:   app{client: running(pythonApp("Quix Streams", "quixstreams"), "words.py"), allowed: []quiet.Allowance{withoutIdempotence}},
+		words: 200, small: 20_000, full: 20_000,
+	},
+	{
+		app: app{client: running(pythonApp("faust-streaming", "faust"), "words.py"), ready: "[^Worker]: Ready",
+			allowed: []quiet.Allowance{withoutIdempotence}},
 		words: 200, small: 20_000, full: 20_000,
 	},
 }
@@ -73,6 +78,7 @@ func TestTablesAreRestored(t *testing.T) {
 				if c.copying, err = a.place(t, p, "group.initial.rebalance.delay.ms=0"); err != nil {
 					return err
 				}
+				defer c.watch.End()
 				return c.runWithRestarts()
 			})
 			rig.Record(t, rig.Result{

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -69,15 +70,17 @@ func repeat(t *testing.T, interval time.Duration, do func(turn int) error) *repe
 
 func (r *repeated) count() int { return int(r.done.Load()) }
 
-// killInTurn kills the brokers round-robin in the background, and restarts each after a second.
-func killInTurn(t *testing.T, stand *cluster.Cluster) *repeated {
+// killInTurn kills the brokers round-robin in the background, and restarts each after a second. `watch` may be nil.
+func killInTurn(t *testing.T, stand *cluster.Cluster, watch *quiet.Watcher) *repeated {
 	return repeat(t, killEvery, func(turn int) error {
 		n := stand.Nodes[turn%len(stand.Nodes)]
 		t.Logf("%s: broker %d is killed", time.Now().Format("15:04:05.000"), n.ID)
-		n.Kill()
-		time.Sleep(time.Second)
 		defer time.Sleep(2 * time.Second) // Keep two seconds before the next kill, even if the restart took the whole interval.
-		return n.Start()
+		return watch.Outage(func() error {
+			n.Kill()
+			time.Sleep(time.Second)
+			return n.Start()
+		})
 	})
 }
 

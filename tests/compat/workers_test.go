@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 )
 
@@ -40,6 +41,7 @@ func TestWorkers(t *testing.T) {
 		if c := clientCalled(name); c.chosen() {
 			t.Run(name, func(t *testing.T) {
 				b := bench{client: c, program: install(t, c), broker: start(t, quickLocks...)}
+				defer b.broker.watch(t).End()
 				info, err := b.program.open(t).ask(request{Verb: "info"}, time.Minute)
 				if err != nil || len(info) == 0 {
 					t.Fatalf("%s says nothing of itself: %v", name, err)
@@ -271,6 +273,8 @@ func (q *queue) workOff(r request, turns int) error {
 func (b bench) workUnderKills(t *testing.T) error {
 	began, rounds := time.Now(), rig.Rounds(t, 3, 9)
 	stand := cluster.Run(t, cluster.Options{Brokers: brokers(), Dir: rig.TempDir(t)})
+	watch := quiet.Watch(t, placesOf(stand))
+	defer watch.End()
 	b.broker = broker{addr: stand.Nodes[0].Place.Addr, cluster: stand}
 	q := b.newQueue(t, 3, mixedJobs...)
 	fed := repeat(t, 100*time.Millisecond, q.send)
@@ -282,7 +286,7 @@ func (b bench) workUnderKills(t *testing.T) error {
 	if err := errors.Join(q.startWorkers(request{Mode: "explicit"}), q.await("a job is accepted", busy)); err != nil {
 		return err
 	}
-	kills := killInTurn(t, stand)
+	kills := killInTurn(t, stand, watch)
 	for round := range rounds {
 		if err := q.await("a broker is killed and back", func() bool { return kills.count() > round }); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/tests/harness/quiet"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -78,6 +79,7 @@ func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 	cl := newClient(t, here.Addr())
 	input, program = writeWords(t, here.Addr(), &steps), start(here.Addr())
 	awaitCounts(t, cl, program, steps.Load()+10)
+	defer quiet.Watch(t, here.Places).End()
 	input.finish(t)
 	awaitCounts(t, cl, program, steps.Load())
 	sites.Await(t, "it has read all", func() error { return hasReadAll(t, cl, counter, words) })
