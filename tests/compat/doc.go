@@ -36,6 +36,23 @@
 // The tests called TestSigns run six clients in programs that ignore errors (careless_test.go). Brokers may not count more
 // records than are really missing, and safe settings must leave none. They also try telemetry with old and new clients.
 //
+// The tests of applications also check that the cluster raises no alarm about them (tests/harness/quiet).
+// TestHealthyApplications does only that, with default settings and with the shipped alert rules in Prometheus. Its
+// three brokers have a certificate for seven days, and go through a rolling restart, a kill and a balance. It lasts
+// five minutes, or half an hour in a full run, or HOLDFAST_HEALTHY_TIME. Most alerts need a full run to fire.
+// HOLDFAST_HEALTHY_APPS chooses among these applications, separated by commas:
+//
+//	streams       Kafka Streams with exactly-once and a repartition topic; it is also reset once
+//	flink         Flink's exactly-once sink, with a checkpoint every three minutes, or three in a shorter run
+//	spark         Spark's Structured Streaming
+//	debezium      Kafka Connect with Debezium
+//	assigns       a consumer that commits without joining its group
+//	event-time    a consumer of records whose timestamps are an hour old
+//	rare-commits  a consumer that commits once a minute
+//	nightly       a job that reads, commits and leaves, while its topic grows
+//	throw-away    groups that read once, and are then overtaken by retention
+//	deletions     topics that are deleted while the doctor runs
+//
 // With HOLDFAST_RIG_ADDR (and HOLDFAST_RIG_DATA for the dump tool) the tests
 // run against a broker that stands already, for instance Apache Kafka itself:
 // what fails there is a fault of the test.

@@ -78,8 +78,11 @@ const dropEvidenceTests = "^TestSigns"
 // clientFailoverTest matches the test of package compat that measures the clients' pauses.
 const clientFailoverTest = "^TestClientsRunThroughFailovers$"
 
+// healthyTest matches the test of package compat in which healthy applications must raise no alarm.
+const healthyTest = "^TestHealthyApplications$"
+
 // ownSuites matches the tests of package compat that other suites than compat and compat3 run.
-const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests + "|" + clientFailoverTest
+const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests + "|" + clientFailoverTest + "|" + healthyTest
 
 // overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
@@ -93,6 +96,7 @@ var suites = []suite{
 	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true, lasting: realWorlds},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
+	{name: "healthy", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, args: []string{"-run", healthyTest}},
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
 		args: []string{"-run", hourLongTest}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
@@ -115,6 +119,7 @@ var suites = []suite{
 	{name: "meanings", pkg: "./tests/faults/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "queues", pkg: "./tests/faults/queues", tags: "rig", full: 10 * time.Minute, ci: "TestNoJobIsLost"},
 	{name: "stores", pkg: "./tests/harness/stores", tags: "rig", full: 15 * time.Minute, ci: "TestGarageConforms"},
+	{name: "quiet", pkg: "./tests/harness/quiet", tags: "rig", full: 10 * time.Minute, ci: everyTest},
 	{name: "compat", pkg: "./tests/compat", tags: "rig", full: time.Hour, parallel: 4,
 		args: []string{"-skip", manyBrokers + "|" + ownSuites},
 		ci:   "TestKcat TestFranzEveryCodec TestToldOfDeath"},

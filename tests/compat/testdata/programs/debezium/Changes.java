@@ -14,12 +14,16 @@ public class Changes {
     static final String NAME = System.getenv("NAME"), REST = "http://127.0.0.1:" + System.getenv("PORT"), JSON = "org.apache.kafka.connect.json.JsonConverter";
 
     public static void main(String[] args) throws Exception {
-        new ConnectDistributed().startConnect(settings("bootstrap.servers", System.getenv("ADDR"), "group.id", NAME, "listeners", REST,
+        Map<String, String> worker = settings("bootstrap.servers", System.getenv("ADDR"), "group.id", NAME, "listeners", REST,
                 "config.storage.topic", NAME + "-configs", "offset.storage.topic", NAME + "-offsets", "status.storage.topic", NAME + "-status",
                 "config.storage.replication.factor", "-1", "offset.storage.replication.factor", "-1", "status.storage.replication.factor", "-1",
                 "offset.storage.partitions", "3", "status.storage.partitions", "2", "offset.flush.interval.ms", "200", "plugin.discovery", "service_load",
                 "scheduled.rebalance.max.delay.ms", "0",
-                "key.converter", JSON, "value.converter", JSON, "key.converter.schemas.enable", "false", "value.converter.schemas.enable", "false"));
+                "key.converter", JSON, "value.converter", JSON, "key.converter.schemas.enable", "false", "value.converter.schemas.enable", "false");
+        if (System.getenv("DEFAULTS") != null) {
+            worker.keySet().removeIf(key -> key.endsWith(".partitions") || key.endsWith(".replication.factor") || key.endsWith(".ms"));
+        }
+        new ConnectDistributed().startConnect(worker);
         Path created = Path.of(System.getenv("DIR"), "created");
         if (Files.exists(created)) return;
         String config = new ObjectMapper().writeValueAsString(settings("connector.class", "io.debezium.connector.postgresql.PostgresConnector",

@@ -25,6 +25,11 @@ public class Job {
         Configuration c = Configuration.fromMap(Map.of("execution.checkpointing.interval", "1s", "execution.checkpointing.dir", checkpoints.toUri().toString(),
                 "execution.checkpointing.externalized-checkpoint-retention", "RETAIN_ON_CANCELLATION", "restart-strategy.type", "none",
                 "rest.bind-address", "127.0.0.1", "jobmanager.bind-host", "127.0.0.1", "taskmanager.bind-host", "127.0.0.1", "io.tmp.dirs", System.getenv("DIR")));
+        String interval = System.getenv("CHECKPOINT_INTERVAL");
+        if (interval != null) {
+            c.setString("execution.checkpointing.interval", interval);
+            c.removeKey("restart-strategy.type");
+        }
         last(checkpoints).ifPresent(path -> {
             c.setString("execution.state-recovery.path", path.toUri().toString());
             System.out.println("restoring a checkpoint: " + path);
