@@ -60,6 +60,8 @@ func watchAlerts(t *testing.T, watch *quiet.Watcher, stand *cluster.Cluster) pro
 	})
 	watch.Allow(quiet.Allowance{Source: prometheusSource, Codes: []string{"HoldfastDiskFilling", "HoldfastDiskSlow"},
 		Reason: "the brokers share their disk with other programs"})
+	watch.Allow(quiet.Allowance{Source: prometheusSource, Codes: []string{"HoldfastFinding"},
+		Matching: " code:(temporary-directory|volatile-file-system) ", Reason: "the rigs keep their data in a temporary directory"})
 	watch.Add(prometheusSource, p.firing)
 	return p
 }

@@ -116,7 +116,8 @@ type guideQueue struct {
 
 func startGuideQueue(t *testing.T, brokers int) *guideQueue {
 	q := &guideQueue{Cluster: cluster.Run(t, cluster.Options{Brokers: brokers, Dir: rig.TempDir(t)}), t: t}
-	q.watch = quiet.Watch(t, placesOf(q.Cluster))
+	q.watch = quiet.Watch(t, placesOf(q.Cluster), quiet.Allowance{Source: quiet.Doctor, Codes: []string{"dead-letters-wait"},
+		Reason: "the test has jobs that always fail"})
 	q.run("topic", "create", "jobs", "-p", "6")
 	q.run("topic", "create", "dlq.jobs", "--set", "errors.deadletterqueue.group.enable=true")
 	q.run("group", "config", "set", "workers", "share.retry.backoff.ms=10000", "share.auto.offset.reset=earliest",

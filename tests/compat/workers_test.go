@@ -35,13 +35,16 @@ var deliveriesOf = map[string]int{"good": 1, "slow": 1, "bad": 1, "again": 2, "n
 // mixedJobs is the repeating sequence of record values.
 var mixedJobs = slices.Concat(slices.Repeat([]string{"good"}, 17), []string{"again", "bad", "never"})
 
+var failingJobs = quiet.Allowance{Source: quiet.Doctor, Codes: []string{"dead-letters-wait", "no-pause"},
+	Reason: "the test has jobs that always fail, retries them without a pause, and resends none"}
+
 // For each client, two share consumers process one topic.
 func TestWorkers(t *testing.T) {
 	for _, name := range workerClients {
 		if c := clientCalled(name); c.chosen() {
 			t.Run(name, func(t *testing.T) {
 				b := bench{client: c, program: install(t, c), broker: start(t, quickLocks...)}
-				defer b.broker.watch(t).End()
+				defer b.broker.watch(t, failingJobs).End()
 				info, err := b.program.open(t).ask(request{Verb: "info"}, time.Minute)
 				if err != nil || len(info) == 0 {
 					t.Fatalf("%s says nothing of itself: %v", name, err)
@@ -273,7 +276,7 @@ func (q *queue) workOff(r request, turns int) error {
 func (b bench) workUnderKills(t *testing.T) error {
 	began, rounds := time.Now(), rig.Rounds(t, 3, 9)
 	stand := cluster.Run(t, cluster.Options{Brokers: brokers(), Dir: rig.TempDir(t)})
-	watch := quiet.Watch(t, placesOf(stand))
+	watch := quiet.Watch(t, placesOf(stand), failingJobs)
 	defer watch.End()
 	b.broker = broker{addr: stand.Nodes[0].Place.Addr, cluster: stand}
 	q := b.newQueue(t, 3, mixedJobs...)
