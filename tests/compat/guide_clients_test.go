@@ -151,6 +151,8 @@ var refusedRecord = []quiet.Allowance{
 	{Source: quiet.Health, Codes: []string{"failed-sends"}, Matching: "topic orders: 1 send refused", Reason: refusalReason},
 	{Source: quiet.Doctor, Codes: []string{"failed-sends"}, Matching: `1 send refused \(MESSAGE_TOO_LARGE\)`, Reason: refusalReason},
 	{Source: quiet.Producers, Codes: []string{"refused"}, Matching: `: 1 record.*"orders", error code 10$`, Reason: refusalReason},
+	// Java's producer also counts the failed send in its telemetry.
+	{Source: quiet.Producers, Codes: []string{"reported"}, Matching: `: 1 record.*"orders"`, Reason: refusalReason},
 }
 
 func (r guideRun) check() {
