@@ -147,7 +147,9 @@ var tooLarge = regexp.MustCompile(`RecordTooLargeException|TOO_LARGE`)
 
 const refusalReason = "the test makes the topic refuse a record as too large"
 
-var refusedRecord = []quiet.Allowance{
+// guideAlarms are true of the failures that the test plants.
+var guideAlarms = []quiet.Allowance{
+	withoutLeaving,
 	{Source: quiet.Health, Codes: []string{"failed-sends"}, Matching: "topic orders: 1 send refused", Reason: refusalReason},
 	{Source: quiet.Doctor, Codes: []string{"failed-sends"}, Matching: `1 send refused \(MESSAGE_TOO_LARGE\)`, Reason: refusalReason},
 	{Source: quiet.Producers, Codes: []string{"refused"}, Matching: `: 1 record.*"orders", error code 10$`, Reason: refusalReason},
@@ -192,7 +194,7 @@ func TestGuideClientsAreSafe(t *testing.T) {
 			r := guideRun{t: t, client: g, page: page, installed: install(t, g.library).dir, place: rig.NewPlace(t, rig.TempDir(t))}
 			r.place.Set = []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"}
 			rig.RunBroker(t, rig.Holdfast{}, r.place)
-			defer quiet.Watch(t, []rig.Place{r.place}, refusedRecord...).End()
+			defer quiet.Watch(t, []rig.Place{r.place}, guideAlarms...).End()
 			r.check()
 		})
 	}
