@@ -21,8 +21,8 @@ const (
 	// missedRoom is the memory limit, in bytes, for the gaps of one state machine. Gaps do not count towards
 	// Weight, so they never cause an offset commit to be rejected.
 	missedRoom = 4 << 20
-	// missedRoomInUse is the higher limit for a group that has members in the topic or that the topic waits for, so
-	// that abandoned groups cannot crowd out the gaps that raise a warning.
+	// missedRoomInUse is the higher limit for a group that has members or recent commits in the topic, or that the
+	// topic waits for, so that abandoned groups cannot crowd out the gaps that raise a warning.
 	missedRoomInUse = 2 * missedRoom
 	// historyWeight is the memory of one gapHistory with all its gaps, and countedWeight that of one entry of
 	// gapHistory.countedTo. Both are in bytes.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -120,10 +121,21 @@ func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 		x.skippedTo = x.to
 	}
 	room := min(missedRoom, o.limit.Offsets-o.weight.Offsets)
-	if isNamed, hasMembers := o.useOf(k.group, o.topicState(k.topic)); isNamed || hasMembers {
+	if isNamed, hasMembers := o.useOf(k.group, o.topicState(k.topic)); isNamed || hasMembers || o.hasRecentCommit(k, x.partition) {
 		room = missedRoomInUse
 	}
 	o.missed.add(k, x, committed, room)
+}
+
+// hasRecentCommit reports whether a group without members may still be in use, by a nightly job or through assign().
+func (o *operation) hasRecentCommit(k missedKey, p kafka.PartitionIndex) bool {
+	const recent = 48 * time.Hour
+	g := o.groups[k.group]
+	if g == nil {
+		return false
+	}
+	c, there := g.stored(kafka.TopicIDPartition{TopicID: k.topic, Partition: p})
+	return there && o.wall-c.at < millis(recent)
 }
 
 // useOf reports whether the topic lists the group in retention.groups, and whether members of the group subscribe to

@@ -268,3 +268,11 @@ func TestMissed_AbandonedGroupsLeaveRoomForAGroupWithMembers(t *testing.T) {
 	r.retain(0, 20)
 	r.want("gaps", r.shown(), "10 retention:10-20")
 }
+
+func TestMissed_AbandonedGroupsLeaveRoomForAGroupThatAssigns(t *testing.T) {
+	r := newMissedRig(t)
+	r.mustCommit("g", 0, 10)
+	r.m.missed.weight = missedRoom
+	r.retain(0, 20)
+	r.want("gaps", r.shown(), "10 retention:10-20")
+}

@@ -162,6 +162,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 	for i := range groups {
 		r.mustCommit(fmt.Sprint(i, strings.Repeat("x", 30_000)), 0, 10)
 	}
+	r.now += millis(48 * time.Hour) // The groups look abandoned.
 	before, tries := r.m.Weight(), 1
 	for ; r.tell(0, removal(0, 0, 20, wire.MissedByTrim)) != kafka.ErrNone; tries++ {
 	}
@@ -170,6 +171,7 @@ func TestMissed_IsBoundedAndTakesNoRoomFromCommits(t *testing.T) {
 	}
 	r = newMissedRig(t)
 	r.mustCommit("g", 0, 10)
+	r.now += millis(48 * time.Hour)
 	r.m.Limit(r.m.Weight())
 	r.retain(0, 20)
 	r.want("gaps and count at the limit", fmt.Sprint(r.shown(), r.m.TakeMissedCount()), "10")
