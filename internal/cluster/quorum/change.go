@@ -135,6 +135,17 @@ func (c *core) advanceChange() error {
 	return c.drain()
 }
 
+// leaveJoint proposes the end of a joint configuration if the library has not. The library drops its own proposal
+// during a transfer of the leadership, and repeats it only when another entry is applied. If the transfer fails, no
+// such entry comes, because nothing is decided in a joint configuration.
+func (c *core) leaveJoint() error {
+	if !c.leading || c.stalled != nil || !c.store.membership.isJoint() || uint64(c.image.Offset()) < c.store.last() {
+		return nil
+	}
+	_ = c.node.ProposeConfChange(&pb.ConfChangeV2{}) // If the transfer is still under way, the next call tries again.
+	return c.drain()
+}
+
 // nextTarget is the target, and this leader beside it while nobody of the target could
 // take over from it.
 func (c *core) nextTarget(target []member) []member {

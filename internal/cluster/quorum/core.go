@@ -170,7 +170,8 @@ func snapshotStatus(raftID uint64, arrived bool) *pb.Message {
 
 // drain carries out everything that the library asks for, in the order that its
 // safety rests on: vote, entries and snapshot are durable before messages that
-// speak of them leave, and before anything is applied.
+// speak of them leave, and before anything is applied. So is the commit index of
+// a change of members.
 func (c *core) drain() error {
 	if c.failed != nil {
 		return c.failed
@@ -201,6 +202,9 @@ func (c *core) drain() error {
 // settle drains, and does what waits for the core to have nothing left to do.
 func (c *core) settle() error {
 	err := c.drain()
+	if err == nil {
+		err = c.leaveJoint()
+	}
 	if err == nil {
 		err = c.advanceChange()
 	}
@@ -256,7 +260,9 @@ func (c *core) handle(rd *raft.Ready) error {
 		}
 	}
 	if !raft.IsEmptyHardState(rd.HardState) {
-		c.store.noteCommit(rd.HardState)
+		if err := c.store.noteCommit(rd.HardState); err != nil {
+			return err
+		}
 	}
 	if len(rd.Messages) > 0 {
 		for _, m := range rd.Messages {

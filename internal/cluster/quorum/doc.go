@@ -38,6 +38,8 @@
 //     all of them get it in one joint change.
 //  14. An observer takes nothing from a start of the only voter before it has looked for
 //     its own committed entries there.
+//  15. The commit index of a change of members is durable before the change is applied or
+//     a message leaves. After any crash, a member's voters are at most one change behind its log.
 //
 // # Lock order
 //

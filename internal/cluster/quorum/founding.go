@@ -312,6 +312,7 @@ func (s *storage) fit(name string) error {
 	if s.hard.commit > s.last() {
 		return &CorruptionError{File: name, Cause: fmt.Errorf("entries end at %d, entry %d is committed: %w", l.End(), s.hard.commit, errMissing)}
 	}
+	s.hard.commit = max(s.hard.commit, impliedCommit(s.entries))
 	return nil
 }
 

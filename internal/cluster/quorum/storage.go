@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -124,13 +125,37 @@ func (s *storage) raiseTerm(term uint64) error {
 	return s.saveWitness()
 }
 
-// noteCommit takes the commit index, when the entries up to it are stored. It is
-// made durable later: it only says what must be there.
-func (s *storage) noteCommit(h *pb.HardState) {
-	if commit := h.GetCommit(); commit > s.hard.commit {
-		invariant.Check(commit < uint64(s.durable), "entry %d is committed and entries are stored up to %d", commit, s.durable)
-		s.hard.commit, s.witness = commit, true
+// noteCommit takes the commit index, when the entries up to it are stored. If a change of members has become
+// committed, the index is made durable at once, because it decides with which voters this member restarts.
+// Otherwise it is written later, so that an ordinary commit costs one sync.
+func (s *storage) noteCommit(h *pb.HardState) error {
+	commit, known := h.GetCommit(), max(s.hard.commit, s.snapIndex)
+	if commit <= s.hard.commit {
+		return nil
 	}
+	invariant.Check(commit < uint64(s.durable), "entry %d is committed and entries are stored up to %d", commit, s.durable)
+	s.hard.commit, s.witness = commit, true
+	if commit > known && slices.ContainsFunc(s.entries[known+1-s.first:commit+1-s.first], changesMembers) {
+		return s.saveWitness()
+	}
+	return nil
+}
+
+func changesMembers(x *pb.Entry) bool { return x.GetType() != pb.EntryNormal }
+
+// impliedCommit returns the index of the last change of members but one among the entries, or 0. That change is
+// committed, because a leader proposes a change only after it has applied the previous one.
+//
+// The library's elections are safe only if a member's voters are at most one change behind its log. The vote file
+// cannot ensure that, because the power may fail after the entries are synced and before the file is written.
+func impliedCommit(entries []*pb.Entry) uint64 {
+	var previous, last uint64
+	for _, x := range entries {
+		if changesMembers(x) {
+			previous, last = last, x.GetIndex()
+		}
+	}
+	return previous
 }
 
 // saveWitness writes the vote file: term, vote, and how far entries are known to
