@@ -33,7 +33,8 @@ type conn struct {
 	// reserved: there are as many connections as clients may have. This one has to
 	// prove that it is a broker's.
 	reserved bool
-	place    *list.Element // in the server's list of those that may have to make room
+	owner    *kafka.BrokerID // whose a reserved connection has proven to be; the reader sets it under the server's lock
+	place    *list.Element   // in the server's list of those that may have to make room
 	// bare: it speaks without TLS where clients may not, and has to prove the same.
 	bare    atomic.Bool
 	shaking atomic.Pointer[handshake] // the TLS handshake under way
@@ -201,6 +202,9 @@ func (c *conn) serve() {
 		if err != nil {
 			c.explain(err)
 			return
+		}
+		if !c.leaveReserve() {
+			c.close() // answer gives up on a closed connection, and releases what the entry holds
 		}
 		alive := c.answer(e)
 		c.handling.Store(false)

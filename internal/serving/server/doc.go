@@ -50,8 +50,8 @@
 //     first.
 //   - A client that does not read a reply for 30 s is disconnected.
 //   - When max.connections is reached, the oldest connection that has never sent
-//     anything makes room, and other new ones are refused. Brokers and operators
-//     may have up to 64 more.
+//     anything makes room, and other new ones are refused. Each broker may have up to
+//     128 more, and so may the operators.
 //   - A client has 10 s for its part of a TLS handshake. Where 2,000 are slow at once, the
 //     oldest make room. It may send 16 KiB for it, or 64 KiB where clients are asked for
 //     a certificate.
@@ -60,6 +60,7 @@
 // File map
 //
 //	server.go   listeners, accept, limits, stop
+//	reserve.go  connections of brokers and operators beyond the limits
 //	conn.go     one connection: frames in, replies out
 //	connections.go  who uses the open connections, for reports
 //	order.go    a request that waits for earlier ones

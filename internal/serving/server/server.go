@@ -37,7 +37,7 @@ type Handler interface {
 type Limits struct {
 	Connections      int           // open at once, all listeners
 	ConnectionsPerIP int           // open at once from one address
-	BrokerReserve    int           // more, of each, for connections that prove to be brokers' or operators'; 0: none
+	BrokerReserve    int           // more, of each, that have yet to prove to be brokers' or operators'; 0: none
 	Parked           int           // requests of one connection without a reply yet
 	Waiting          int           // bytes of one client's requests that wait for long: it is not read meanwhile
 	FrameBytes       int           // the largest frame of any API
@@ -51,20 +51,6 @@ type Limits struct {
 	FrameRate        int           // bytes a second at which a frame may take any time
 	Idle             time.Duration // without any frame
 	Write            time.Duration // a reply that makes no progress
-}
-
-// BrokerReserve is the least reserve of a broker: each of the others makes a few
-// connections, and its old ones may still be there when it comes back.
-const BrokerReserve = 64
-
-// reserveForEach is how many connections another broker makes, about.
-const reserveForEach = 4
-
-func (s *Server) reserveSize() int {
-	if s.o.Members == nil {
-		return s.o.Limits.BrokerReserve
-	}
-	return max(s.o.Limits.BrokerReserve, reserveForEach*s.o.Members())
 }
 
 // DefaultLimits are the limits of a broker that was told nothing else.
@@ -193,7 +179,7 @@ func New(o Options) *Server {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.conns = make(map[*conn]struct{})
 	s.mu.perIP = make(map[string]int)
-	s.mu.reserve.perIP = make(map[string]int)
+	s.mu.reserve = newReserve()
 	s.group.Go(s.watch)
 	return s
 }
@@ -230,21 +216,6 @@ func (s *Server) accept(l Listener) {
 	}
 }
 
-// reserve counts the connections that were let in only to prove themselves. The others do not use the reserve up:
-// when max.connections falls from 500 to 3, brokers and operators still get in beside the 500.
-type reserve struct {
-	taken int
-	perIP map[string]int
-}
-
-func (r *reserve) count(ip string, more int) {
-	r.taken += more
-	r.perIP[ip] += more
-	if r.perIP[ip] == 0 {
-		delete(r.perIP, ip)
-	}
-}
-
 // admit registers a connection, or closes it when there are too many.
 func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	ip := nc.RemoteAddr().String()
@@ -267,19 +238,19 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	}
 	full, fullForIP := len(s.mu.conns) >= open, s.mu.perIP[ip] >= perIP
 	if dismissed != nil { // its place is for a client, whoever sits in the reserve
-		full, fullForIP = len(s.mu.conns)-s.mu.reserve.taken >= open, s.mu.perIP[ip]-s.mu.reserve.perIP[ip] >= perIP
+		full, fullForIP = len(s.mu.conns)-s.mu.reserve.accepted.all >= open, s.mu.perIP[ip]-s.mu.reserve.accepted.perIP[ip] >= perIP
 	}
 	switch {
 	case s.mu.stopping:
 		refused = "stopping"
-	case full && min(len(s.mu.conns)-open, s.mu.reserve.taken) >= s.reserveSize():
+	case full && min(len(s.mu.conns)-open, s.mu.reserve.unproven.all) >= s.reserveSize():
 		refused = fmt.Sprintf("max.connections is %d", open)
-	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.perIP[ip]) >= s.reserveSize():
+	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.unproven.perIP[ip]) >= s.reserveSize():
 		refused = fmt.Sprintf("max.connections.per.ip is %d for this address", perIP)
 	default:
 		c.reserved = full || fullForIP || many
 		if c.reserved {
-			s.mu.reserve.count(ip, 1)
+			s.mu.reserve.add(c)
 		}
 		s.mu.conns[c] = struct{}{}
 		if !c.reserved {
@@ -317,7 +288,7 @@ func (s *Server) forgetLocked(c *conn) {
 	}
 	delete(s.mu.conns, c)
 	if c.reserved {
-		s.mu.reserve.count(c.ip, -1)
+		s.mu.reserve.remove(c)
 	}
 	if c.place != nil {
 		s.mu.unproven.Remove(c.place)
