@@ -144,8 +144,7 @@ func (c *campaign) nextSeed(began time.Time) (seed uint64, ok bool) {
 	return c.first + uint64((c.begun-1)/c.repeats), true
 }
 
-// runWorld runs one world in a child process with GOMAXPROCS=1, because under the fake clock a second CPU would
-// only spin.
+// runWorld runs one world in a child process, with as many CPUs as its plan says.
 func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	dir, err := os.MkdirTemp("", fmt.Sprintf("holdfast-world-%d-", seed))
 	if err != nil {
@@ -154,7 +153,7 @@ func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	var said bytes.Buffer
 	process := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWorld$")
 	process.Stdout, process.Stderr = &said, &said
-	process.Env = append(os.Environ(), "GOMAXPROCS=1", "GOTRACEBACK=all", "GOGC=400", dirVariable+"="+dir,
+	process.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", drawPlan(seed, c.with).cpus), "GOTRACEBACK=all", "GOGC=400", dirVariable+"="+dir,
 		fmt.Sprint(seedVariable, "=", seed), withVariable+"="+strings.Join(c.with, ","), plantedVariable+"="+c.planted)
 	stuck, failure := worldWatchdog.run(process)
 	if process.ProcessState == nil {

@@ -134,8 +134,9 @@ func allNames() (names []string) {
 	return names
 }
 
-// plan is the features and the fault rounds that a seed selects.
+// plan is the number of CPUs, the features and the fault rounds that a seed selects.
 type plan struct {
+	cpus     int // cpus is the world's GOMAXPROCS, by which the brokers size their fetch sessions and workers.
 	features []feature
 	rounds   []round
 }
@@ -178,6 +179,7 @@ func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list
 // drawPlan derives a plan from the seed. The features named in `with` are always included, and if `with` names
 // faults, every round has one of them.
 func drawPlan(seed uint64, with []string) (p plan) {
+	p.cpus = oneOf(diceOf(seed, "cpus"), 2, 8, 32)
 	wanted := append([]string{features()[0].name}, with...)
 	dice := diceOf(seed, "rounds")
 	for range roundsEach {
@@ -219,7 +221,7 @@ func drawRound(dice *rand.Rand, with []string) round {
 
 func (p plan) String() string {
 	var b strings.Builder
-	b.WriteString("features:")
+	fmt.Fprintf(&b, "%d CPUs; features:", p.cpus)
 	for _, f := range p.features {
 		b.WriteString(" " + f.name)
 	}

@@ -58,8 +58,7 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 		b.Host, _, _ = strings.Cut(address, ":")
 		w.giveNewDisk(b)
 		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ","),
-			"schema.registry.listen", b.Host + registryPort,
-			"num.replica.fetchers", fmt.Sprint(b.id)} // The default depends on the machine, which a seed must not.
+			"schema.registry.listen", b.Host + registryPort}
 		if w.hasRacks {
 			own = append(own, "broker.rack", b.Host)
 		}

@@ -133,6 +133,7 @@ type era struct {
 func (e *era) run(tb testing.TB, number, rounds int) error {
 	o := e.Cluster
 	o.Dir, o.Roots = filepath.Join(o.Dir, fmt.Sprintf("cluster-%d", number)), e.Roots
+	o.Env = append([]string{rig.DrawCPUs(tb)}, o.Env...)
 	e.cluster = New(tb, o)
 	defer e.cluster.End()
 	if err := e.cluster.Start(); err != nil {

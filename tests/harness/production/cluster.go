@@ -105,7 +105,7 @@ func start(t *testing.T, o Options) *Cluster {
 	}
 	common := slices.Concat(c.createCredentials(hosts), stores.StartDirectory(t, c.dir).Settings(), evictSoon)
 	c.Cluster = cluster.New(t, cluster.Options{Target: target{network: c.Network}, Brokers: brokers, Dir: c.dir, Hosts: hosts,
-		Roots: roots, Binary: o.Binary, Env: stores.Environment(t), Login: c.Admin.Franz(),
+		Roots: roots, Binary: o.Binary, Env: append(stores.Environment(t), rig.DrawCPUs(t)), Login: c.Admin.Franz(),
 		PollInterval: pollInterval, RequestTimeout: requestTimeout})
 	for _, n := range c.Nodes {
 		for name, value := range o.Sysctls {

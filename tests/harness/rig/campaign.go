@@ -95,7 +95,7 @@ func (e *era) run(tb testing.TB, rounds int) error {
 	}
 	e.place = NewPlace(tb, e.Dir)
 	e.place.DataDir = filepath.Join(root, fmt.Sprintf("data-%d", e.number))
-	e.place.Fault = e.Fault
+	e.place.Fault, e.place.Env = e.Fault, []string{DrawCPUs(tb)}
 	if err := e.start(tb); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@
 //
 //	HOLDFAST_RIG_ROUNDS     accidents to make; each test has a small default
 //	HOLDFAST_RIG_SEED       seed of the plan; when unset 1, and the clock in a full run
+//	HOLDFAST_RIG_CPUS       GOMAXPROCS of the brokers in campaigns and production-shaped clusters; when unset 2, 8 or 32
 //	HOLDFAST_RIG_BINARY     broker to test instead of building ./cmd/holdfast
 //	HOLDFAST_RIG_FAULTY     the same with the planted faults in it
 //	HOLDFAST_RIG_DIST       directory of a release to test instead of running `make dist`
@@ -56,5 +57,6 @@
 //	disk.go      an ext4 image on a loop device whose power can be cut
 //	volume.go    an ext4 whose disk is slow, or hangs
 //	filesystem.go  ext4 or XFS on a loop device with direct I/O, which can lose power, be erased or fill up
+//	cpus.go      the number of CPUs that a broker believes it has
 //	cgroup.go    limits on the memory and processor time of processes
 package rig
