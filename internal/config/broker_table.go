@@ -134,7 +134,7 @@ var brokerTable = []Key{
 		Doc: "Whether Java's producers are asked once a minute how many of their records have failed (KIP-714)."},
 	{Name: "producer.state.max.bytes", Type: Long, Default: "167772160", Rule: atLeast(1024), Importance: Low,
 		Doc: "The memory in which all partitions of a broker remember producers. Near it, producers that have been silent for 15 minutes " +
-			"are forgotten. Above it, new producers wait for their ids."},
+			"are forgotten. Above it, new producers wait for their ids. If unset, it is at most a sixth of the container's memory limit."},
 	{Name: "scrub.bytes.per.second", Type: Long, Default: "8388608", Rule: atLeast(0), Importance: Low, Dynamic: true,
 		Doc: "How fast closed segments are read in the background and compared with their checksums while the broker is mostly idle. " +
 			"Under load they are read as fast as scrub.interval.ms needs, between a sixteenth of this and all of it. The rate is " +

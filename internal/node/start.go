@@ -262,6 +262,7 @@ func (n *Node) build(background context.Context) {
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers, Listener: n.notices, Stalled: n.suspectLink,
+		Memory:  n.o.Memory,
 		Evicted: n.tierReader, Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
 			return n.life.StartedLogs(ctx, id)
 		}})

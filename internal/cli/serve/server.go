@@ -259,10 +259,7 @@ func (a *app) serve(ctx context.Context, o serverOptions, schemas devRegistry) e
 		}
 	}
 	a.reapOrphans(ctx)
-	memory, err := machine.ContainerMemory()
-	if err != nil {
-		logger.Info("the memory limit of the container could not be read, and is ignored", "error", err)
-	}
+	memory := machine.ContainerMemory()
 	begun := a.Streams.Clock.Now()
 	running, signal, err := a.start(ctx, command.BrokerOptions{Config: b, Memory: memory, Log: logger, Reloads: reloads})
 	switch {

@@ -1,28 +1,28 @@
 package machine
 
 import (
-	"errors"
-	"fmt"
-	"math"
+	"os"
+	"runtime/debug"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
+	"holdfast/internal/platform/vfs"
 )
 
-// ContainerMemory is the memory limit of the process's control group (version 1 or 2) in bytes,
-// 0 where there is none. The garbage collector keeps below nine tenths of it, unless
-// GOMEMLIMIT says something else.
-func ContainerMemory() (int64, error) { return limitMemory(memlimit.FromCgroup) }
+// ContainerMemory returns the lowest memory limit of the process's cgroups in bytes, or 0 if there is none below
+// the machine's memory. Both of systemd's limits count, MemoryMax= and MemoryHigh=. Unless GOMEMLIMIT is set,
+// ContainerMemory also makes the garbage collector keep below nine tenths of the limit.
+func ContainerMemory() int64 { return limitMemory(vfs.MemoryLimits(vfs.OS{})) }
 
-func limitMemory(find memlimit.Provider) (int64, error) {
-	limit, err := find()
-	switch {
-	case errors.Is(err, memlimit.ErrNoLimit), errors.Is(err, memlimit.ErrNoCgroup), errors.Is(err, memlimit.ErrCgroupsNotSupported), err == nil && limit > math.MaxInt64:
-		return 0, nil
-	case err != nil:
-		return 0, fmt.Errorf("read the memory limit of the control group: %w", err)
+// limitMemory takes the result of vfs.MemoryLimits, which begins with the machine.
+func limitMemory(limits []vfs.Memory) int64 {
+	if len(limits) < 2 {
+		return 0
 	}
-	if _, err := memlimit.Set(memlimit.WithProvider(memlimit.Limit(limit))); err != nil {
-		return int64(limit), fmt.Errorf("set the limit of the garbage collector: %w", err)
+	lowest := limits[1].Total
+	for _, m := range limits[2:] {
+		lowest = min(lowest, m.Total)
 	}
-	return int64(limit), nil
+	if lowest > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(lowest - lowest/10)
+	}
+	return lowest
 }

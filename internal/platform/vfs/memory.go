@@ -14,7 +14,7 @@ import (
 type Memory struct{ Free, Total int64 }
 
 // MemoryLimits returns the limits within which the page cache of this process must fit: the machine's memory, and
-// that of each enclosing cgroup with a limit. It returns nil if the system does not report memory, as on systems
+// then that of each enclosing cgroup with a limit. It returns nil if the system does not report memory, as on systems
 // other than Linux.
 func MemoryLimits(fsys FS) []Memory {
 	info := readPseudo(fsys, "/proc/meminfo")
@@ -39,10 +39,12 @@ func MemoryLimits(fsys FS) []Memory {
 type cgroupLayout struct {
 	root, used string
 	limits     []string
+	inherited  string // inherited is the label in memory.stat of the lowest limit of all enclosing cgroups.
 }
 
 var (
-	cgroupV1 = cgroupLayout{root: "/sys/fs/cgroup/memory", used: "memory.usage_in_bytes", limits: []string{"memory.limit_in_bytes"}}
+	cgroupV1 = cgroupLayout{root: "/sys/fs/cgroup/memory", used: "memory.usage_in_bytes", limits: []string{"memory.limit_in_bytes"},
+		inherited: "hierarchical_memory_limit "}
 	cgroupV2 = cgroupLayout{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
 )
 
@@ -63,9 +65,22 @@ func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all
 			all = append(all, Memory{Free: max(limit-used, 0), Total: limit})
 		}
 		if group == "/" {
-			return all
+			return g.withInherited(fsys, all, machine)
 		}
 	}
+}
+
+// withInherited adds the limit of the cgroups above the mounted root, if it is lower than all others. A container
+// cannot see those cgroups, and only version 1 reports their limit. Their use is unknown.
+func (g cgroupLayout) withInherited(fsys FS, all []Memory, machine int64) []Memory {
+	if g.inherited == "" {
+		return all
+	}
+	limit, isSet := numberAfter(readPseudo(fsys, path.Join(g.root, "memory.stat")), g.inherited, 63)
+	if !isSet || limit >= machine || slices.ContainsFunc(all, func(m Memory) bool { return m.Total <= limit }) {
+		return all
+	}
+	return append(all, Memory{Total: limit})
 }
 
 func numberIn(fsys FS, name string) (int64, bool) {
@@ -76,13 +91,22 @@ func numberIn(fsys FS, name string) (int64, bool) {
 // kibibytesOf finds a line such as "MemFree: 12 kB" by its label and returns the value in bytes, or 0 if there is
 // no such line.
 func kibibytesOf(info, label string) int64 {
-	_, rest, _ := strings.Cut(info, label)
-	number, _, _ := strings.Cut(strings.TrimSpace(rest), " ")
-	n, err := strconv.ParseUint(number, 10, 50)
-	if err != nil {
-		return 0
+	n, _ := numberAfter(info, label, 50)
+	return n << 10
+}
+
+// numberAfter returns the number of at most `bits` bits that follows the label, or 0 and false if there is none.
+func numberAfter(text, label string, bits int) (int64, bool) {
+	_, rest, _ := strings.Cut(text, label)
+	words := strings.Fields(rest)
+	if len(words) == 0 {
+		return 0, false
 	}
-	return int64(n) << 10
+	n, err := strconv.ParseUint(words[0], 10, bits)
+	if err != nil {
+		return 0, false
+	}
+	return int64(n), true
 }
 
 // readPseudo returns the first 4 KiB of a kernel pseudo-file, which reports no size. It returns "" if the read

@@ -28,6 +28,7 @@ type Options struct {
 	Dir    *datadir.Dir
 	Config *config.Broker
 	Log    *slog.Logger
+	Memory int64 // Memory is the container's memory limit in bytes, or 0 if there is none.
 
 	// Controller decides on what this broker asks for: another ISR, a mark on a
 	// replica. Nil: there is nobody to ask.

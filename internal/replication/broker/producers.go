@@ -16,6 +16,8 @@ const (
 	// halves that time.
 	shedFirstIdle = 64 * ProducersKeptFor
 	shedEvery     = 5 * time.Second
+	// producerMemoryShare leaves the whole default of 160 MiB to a container of 1 GiB, the Helm chart's default.
+	producerMemoryShare = 6
 )
 
 // ProducerMemory describes the memory, in bytes, that producer state uses in all partitions of a broker.
@@ -38,7 +40,16 @@ func (m ProducerMemory) IsFull() bool { return m.Bytes > m.Max }
 
 // ProducerMemory returns the current memory use of producer state.
 func (b *Broker) ProducerMemory() ProducerMemory {
-	return ProducerMemory{Bytes: b.o.Dir.Stats().ProducerBytes.Load(), Max: b.Settings().ProducerBytesMax, Forgotten: b.shed.Load()}
+	return ProducerMemory{Bytes: b.o.Dir.Stats().ProducerBytes.Load(), Max: b.producerBytesMax(), Forgotten: b.shed.Load()}
+}
+
+// producerBytesMax returns producer.state.max.bytes. Unless the operator has set it, a small container lowers it.
+func (b *Broker) producerBytesMax() int64 {
+	s := b.Settings()
+	if b.o.Memory == 0 || s.IsInFile("producer.state.max.bytes") {
+		return s.ProducerBytesMax
+	}
+	return min(s.ProducerBytesMax, b.o.Memory/producerMemoryShare)
 }
 
 // shedProducers evicts the state of idle producers until enough memory is free, starting with the producers that

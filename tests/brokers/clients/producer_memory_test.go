@@ -182,6 +182,36 @@ func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
 	})
 }
 
+func TestProducerMemory_ASmallContainerLowersTheDefault(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		c := producerRig{fixture.NewTxnCluster(t, 2, 1)}
+		c.AdminListeners = true
+		c.Start()
+		c.CreateTopic(c.Admin, "t", 1, 1)
+		id, _ := c.initProducer(nil)
+		c.write(id)
+		for _, step := range []struct {
+			memory int64
+			set    string
+			want   int
+		}{{0, "", 160 << 20}, {1 << 30, "", 160 << 20}, {192 << 20, "", 32 << 20}, {192 << 20, "167772160", 160 << 20}} {
+			b := c.Brokers[0]
+			b.Memory = step.memory
+			if step.set != "" {
+				b.Settings = append(b.Settings, brokertest.Setting("producer.state.max.bytes", step.set))
+			}
+			c.StopAll()
+			c.StartAll()
+			if got := c.metric(b, "max_bytes"); got != step.want {
+				t.Errorf("with %d bytes of memory and the setting %q, the limit is %d, want %d", step.memory, step.set, got, step.want)
+			}
+			if at := c.write(id); at != 0 {
+				t.Errorf("with %d bytes of memory, a retry is stored again, at %d", step.memory, at)
+			}
+		}
+	})
+}
+
 func TestProducerMemory_TransactionsEnd(t *testing.T) {
 	withProducerRig(t, 1, func(c producerRig) {
 		longTimeout := kgo.TransactionTimeout(time.Minute)

@@ -38,6 +38,7 @@ type Broker struct {
 	Roles      string            // Roles is process.roles, if it is not empty.
 	Advertised string            // Advertised replaces the address that the broker advertises, if it is not empty.
 	Level      meta.FeatureLevel // Level is the highest supported feature level. Zero means that of this build.
+	Memory     int64             // Memory is the memory limit of the broker's container, if it is not zero.
 	DNS        node.DNS          // DNS, if not nil, lets the broker examine host names.
 	Log        *logtest.Buffer   // Log, if not nil, receives the broker's log.
 }
@@ -71,7 +72,7 @@ func (b *Broker) Start(ctx context.Context) error {
 	}
 	var err error
 	b.Node, err = flock.Start(ctx, config.Sources{Flags: flags, Hostname: b.Host},
-		node.Options{Env: b.Env.Env, DataDir: DataDir, Secret: b.Cluster.Secret,
+		node.Options{Env: b.Env.Env, DataDir: DataDir, Secret: b.Cluster.Secret, Memory: b.Memory,
 			UserSecret: b.Cluster.SecretFile, Log: log, Faults: b.Cluster.Faults, Level: b.Level, Mounts: b.Cluster.Mounts, DNS: b.DNS})
 	return err
 }
