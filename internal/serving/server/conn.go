@@ -203,9 +203,6 @@ func (c *conn) serve() {
 			c.explain(err)
 			return
 		}
-		if !c.leaveReserve() {
-			c.close() // answer gives up on a closed connection, and releases what the entry holds
-		}
 		alive := c.answer(e)
 		c.handling.Store(false)
 		if !alive {
@@ -266,6 +263,7 @@ func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 	defer c.decrypter.end()
 	reply, pending := c.s.o.Handler.Begin(&r)
 	c.noteIdentity(&r)
+	c.leaveReserve()
 	return reply, pending, nil
 }
 

@@ -83,12 +83,12 @@ func (r *reserve) remove(c *conn) {
 	}
 }
 
-// leaveReserve frees the connection's place in the reserve once it is proven. It reports false if the connection has
-// to be closed instead. The reader calls it before it answers the proof, so that a refused broker backs off: after
+// leaveReserve frees the connection's place in the reserve once it is proven. If its owner has too many, it closes the
+// connection instead. The reader calls it before it answers the proof, so that a refused broker backs off: after
 // the loss of an established connection, it would reconnect at once.
-func (c *conn) leaveReserve() bool {
+func (c *conn) leaveReserve() {
 	if !c.reserved || c.owner != nil || !c.isProven() {
-		return true
+		return
 	}
 	owner := kafka.NoBroker
 	if who, ok := c.api.Peer(); ok {
@@ -100,6 +100,6 @@ func (c *conn) leaveReserve() bool {
 	if !accepted {
 		c.s.stats.Refused.Add(1)
 		c.refuse(fmt.Sprintf("%s already has %d connections beyond the connection limits", c.api.Principal, provenMax))
+		c.close()
 	}
-	return accepted
 }
