@@ -53,8 +53,8 @@ type Options struct {
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
 	Logs   func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog
 	Faults partition.Faults
-	// Reconciled, when set, hears of every image that the partitions here have
-	// become. It must not wait.
+	// Reconciled, when set, hears of every image that the partitions here have become, and earlier of new roles. It must
+	// not wait, and may be called concurrently.
 	Reconciled func()
 	// Configured, when set, hears of a partition that was opened or may have other settings. It must
 	// not wait.
@@ -114,19 +114,22 @@ type Broker struct {
 	waiting groupRetentionState
 	tiering tieringState
 	stater  defaultsReporter
+	// assigner gives the open partitions their settings and roles.
+	assigner assigner
 	// repairer finds and repairs corrupt records. The mutex mu also guards the state of repairer.
 	repairer *repair.Repairer
 
 	mu struct {
 		sync.Mutex
 		next    *meta.Image                         // the newest image that is not reconciled yet
-		begun   *meta.Image                         // the newest image that a reconciliation has begun with
+		begun   *meta.Image                         // the newest image that assignments have begun with
 		last    *meta.Image                         // the newest image that is reconciled
 		changed map[kafka.TopicID]struct{}          // topics that changed since the last reconciled one
 		moved   map[kafka.TopicIDPartition]struct{} // partitions that did, of other topics
 		all     bool                                // look at every topic: the first image, or a broker setting changed
 		done    kafka.Offset                        // the image offset that is reconciled
 		waiting []appliedWaiter
+		due     dueAssignments
 
 		failed map[kafka.TopicIDPartition]error
 		// deleted are topics that the metadata log has deleted and whose
@@ -141,8 +144,6 @@ type Broker struct {
 		spares map[kafka.TopicIDPartition]*retainedState
 		// joining are the replicas that moves add here.
 		joining map[kafka.TopicIDPartition]*joinState
-		// candidates: a broker's registration changed, and with it who may be in sync.
-		candidates bool
 		// damaged are replicas here that have lost records.
 		damaged DamagedReplicas
 		// starved are replicas here that follow and have no space.
@@ -198,13 +199,6 @@ type topic struct {
 	held       bool // no records are removed
 	partitions []*partition.Partition
 	hosted     []bool // by index: there is a replica here, open or not
-	// states are what the partitions were last told by the metadata, and configs what
-	// was set for the topic then. Only who reconciles looks at states, and changes them in place.
-	states  []*meta.PartitionRecord
-	configs map[string]string
-	mirror  *meta.Mirror
-	// again: the partitions could not be told of the topic's settings.
-	again bool
 	// gone: the metadata has removed the topic. It is found no more, also while
 	// its partitions wait for their end here.
 	gone atomic.Bool
@@ -219,6 +213,8 @@ func New(o Options) *Broker {
 		o.Time = walltime.New(o.Env.Clock, o.Log, func() bool { return false })
 	}
 	b := &Broker{o: o, kick: make(chan struct{}, 1)}
+	b.assigner = assigner{b: b, kick: make(chan struct{}, 1), topics: map[kafka.TopicID]*assignedTopic{}, batch: new(sync.WaitGroup)}
+	b.mu.due = newDueAssignments()
 	b.proposals.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
@@ -328,11 +324,20 @@ func (b *Broker) Failed() map[kafka.TopicIDPartition]error {
 	return out
 }
 
-// stateOf is what the metadata says of a partition, as it was reconciled last.
-func (b *Broker) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
+// assignedImage returns the newest image by which a partition may have its role. The last reconciled image may be much
+// older. The result is nil until the first reconciliation has ended.
+func (b *Broker) assignedImage() *meta.Image {
 	b.mu.Lock()
-	image := b.mu.last
-	b.mu.Unlock()
+	defer b.mu.Unlock()
+	if b.mu.last == nil {
+		return nil
+	}
+	return b.mu.begun
+}
+
+// stateOf is what assignedImage says of a partition.
+func (b *Broker) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
+	image := b.assignedImage()
 	if image == nil {
 		return nil, meta.Partition{}, false
 	}

@@ -7,19 +7,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// apartCached sets apart the topics with partitions here that go into page-cache mode, and are
-// not noted as such yet.
-func (b *Broker) apartCached(openings []*opening) (ready, fresh []*opening) {
-	for _, o := range openings {
-		if slices.ContainsFunc(o.cached(), func(id kafka.TopicIDPartition) bool { return !b.o.Dir.IsCached(id) }) {
-			fresh = append(fresh, o)
-		} else {
-			ready = append(ready, o)
-		}
-	}
-	return ready, fresh
-}
-
 // cached lists the partitions here that are to be in page-cache mode.
 func (o *opening) cached() (ids []kafka.TopicIDPartition) {
 	for i := range o.topic.Partitions {
@@ -36,16 +23,16 @@ func (o *opening) cached() (ids []kafka.TopicIDPartition) {
 func (b *Broker) noteCached(openings []*opening) {
 	var ids []kafka.TopicIDPartition
 	for _, o := range openings {
-		ids = append(ids, o.cached()...)
+		ids = append(ids, slices.DeleteFunc(o.cached(), b.o.Dir.IsCached)...)
+	}
+	if len(ids) == 0 {
+		return
 	}
 	err := b.o.Dir.NoteCached(ids)
 	if err == nil {
 		return
 	}
 	b.o.Log.Warn("topics in page-cache mode wait for the disk, because their list could not be written", "partitions", len(ids), "error", err)
-	for _, o := range openings {
-		o.settings.Durability, o.entry.again = config.DurabilityFsync, true
-	}
 	b.mu.Lock()
 	b.againLocked(ids)
 	b.mu.Unlock()

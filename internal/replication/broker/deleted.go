@@ -71,7 +71,7 @@ func (b *Broker) deleteAll(ctx context.Context, removed []*topic, deleted map[ka
 	for _, t := range removed {
 		for _, p := range t.partitions {
 			if p != nil {
-				b.retire(p)
+				b.assigner.forget(p.ID())
 			}
 		}
 		// A topic of the table is one of the metadata's, whatever was told.
@@ -112,7 +112,7 @@ func appendRemovals(list []datadir.Removal, id kafka.TopicID, was deletedTopic, 
 	return list
 }
 
-// retire ends everything that p does here.
+// retire ends everything that p does here. It is the assignment of a removed replica.
 func (b *Broker) retire(p *partition.Partition) {
 	b.o.Followers.Forget(p)
 	b.proposals.drop(p.ID())
@@ -171,11 +171,11 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	b.o.Log.Info("deleted replicas that were moved away", "replicas", len(list))
 }
 
-// takeOut ends the work of a removed replica, and returns its removal unless it stays as a spare.
+// takeOut takes a removed replica out of the table, and returns its removal unless it stays as a spare.
 func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r datadir.Removal, goes bool) {
 	if t := next.topic(id.TopicID); t != nil && int(id.Partition) < len(t.partitions) && t.partitions[id.Partition] != nil {
 		b.parked[id] = t.partitions[id.Partition]
-		b.retire(b.parked[id])
+		b.assigner.forget(id)
 		next.set(t, id.Partition, nil)
 	}
 	b.mu.Lock()

@@ -26,6 +26,8 @@
 //     up.
 //  7. A topic that is deleted and kept is replicated like any other. ByName and ServedByID do not find it, from
 //     the moment at which the metadata is told. Directories are named by Topic.Dir, never by the topic's name.
+//  8. An open partition gets its settings and its role without waiting for any other log, so they may be of newer
+//     metadata than Applied says, and never of older. assign.go has the rules.
 //
 // Deviations from Apache Kafka:
 //   - The directory of a topic that the metadata does not know is never deleted. It
@@ -34,8 +36,9 @@
 // File map
 //
 //	broker.go     the table, look-ups
-//	reconcile.go  metadata deltas into open, lead, follow, configure, delete
+//	reconcile.go  metadata deltas into logs that are opened and deleted
 //	reconcile_partitions.go  the same for single partitions of a topic that stays as it is
+//	assign.go     the settings and roles of open partitions
 //	report_defaults.go  tells the controller what the file says of retention and the like
 //	invalid_settings.go  topics whose settings cannot be obeyed as they are written
 //	role.go       the role that the metadata gives a partition: a value

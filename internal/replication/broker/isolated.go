@@ -10,8 +10,7 @@ func (b *Broker) Isolate(isolated bool) {
 		return
 	}
 	b.mu.Lock()
-	b.mu.candidates = true // have every led partition looked at
-	b.onceMoreLocked()
+	b.mu.due.leaders = true
 	b.mu.Unlock()
 	b.poke()
 }

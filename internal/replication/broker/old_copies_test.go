@@ -40,7 +40,7 @@ func TestIsKeptForGood_KeepsAnOldCopyThatMayHoldLostRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 		b := &Broker{}
-		b.mu.last = image
+		b.mu.last, b.mu.begun = image, image
 		if got := b.isKeptPermanently(c.id, setAsideIn); got != c.want {
 			t.Errorf("%s: the old copy is kept: %t, want %t", c.name, got, c.want)
 		}

@@ -45,14 +45,18 @@ func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
 	b.noteChangedLocked(delta, image)
 	b.noteDeletedLocked(delta, image)
 	b.noteDroppedLocked(delta, image)
-	b.mu.candidates = b.mu.candidates || len(delta.Brokers()) > 0
+	b.mu.due.leaders = b.mu.due.leaders || len(delta.Brokers()) > 0
+	b.mu.due.all = b.mu.due.all || delta.ConfigsOfBrokers()
 	b.mu.all = b.mu.all || delta.ConfigsOfBrokers()
 	b.mu.Unlock()
 	b.poke()
 }
 
-// poke has Run reconcile.
-func (b *Broker) poke() { clock.Signal(b.kick) }
+// poke has Run assign and reconcile.
+func (b *Broker) poke() {
+	clock.Signal(b.kick)
+	clock.Signal(b.assigner.kick)
+}
 
 // onceMoreLocked has the next reconciliation take place though the metadata has not
 // moved. One that runs now may have begun with newer metadata than was reconciled last:
@@ -63,10 +67,10 @@ func (b *Broker) onceMoreLocked() {
 	}
 }
 
-// againLocked has topics looked at once more, though the metadata has not moved.
+// againLocked has partitions assigned and their topics looked at once more, though the metadata has not moved.
 func (b *Broker) againLocked(ids []kafka.TopicIDPartition) {
 	for _, id := range ids {
-		b.mu.changed[id.TopicID] = struct{}{}
+		b.mu.changed[id.TopicID], b.mu.due.partitions[id] = struct{}{}, struct{}{}
 	}
 	b.onceMoreLocked()
 }
@@ -80,14 +84,14 @@ func (b *Broker) Start(ctx context.Context, image *meta.Image) {
 		b.mu.next = image
 		b.newest.Store(image)
 	}
-	b.mu.all = true
+	b.mu.all, b.mu.due.all = true, true
 	b.mu.Unlock()
 	b.reconcile(ctx)
 	b.scanStrays()
 }
 
-// AwaitApplied waits until the partitions here are what the metadata at offset
-// says, or ctx ends.
+// AwaitApplied waits until the partitions here have the roles, settings and logs of the metadata at offset, or of
+// newer metadata, or until ctx ends.
 func (b *Broker) AwaitApplied(ctx context.Context, offset kafka.Offset) error {
 	b.mu.Lock()
 	if b.mu.done >= offset {
@@ -105,29 +109,45 @@ func (b *Broker) AwaitApplied(ctx context.Context, offset kafka.Offset) error {
 	}
 }
 
-// reconcile makes the partitions here what the newest image says.
+// logChanges are what one reconciliation works on: an image, and what has changed up to exactly that image. Broker.mu
+// describes the fields.
+type logChanges struct {
+	image        *meta.Image
+	changed      map[kafka.TopicID]struct{}
+	moved        map[kafka.TopicIDPartition]struct{}
+	deleted      map[kafka.TopicID]deletedTopic
+	dropped      map[kafka.TopicIDPartition]string
+	all, isFirst bool
+}
+
+// takeChanges returns what is to be reconciled, and starts the assignments of the same image. The image is nil if
+// there is nothing to do.
+func (b *Broker) takeChanges() (c logChanges) {
+	b.assigner.advance(func() {
+		if b.mu.next == nil {
+			return
+		}
+		c = logChanges{image: b.mu.begun, changed: b.mu.changed, moved: b.mu.moved, deleted: b.mu.deleted, dropped: b.mu.dropped,
+			all: b.mu.all, isFirst: b.mu.last == nil}
+		b.mu.next, b.mu.changed, b.mu.all = nil, make(map[kafka.TopicID]struct{}), false
+		b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
+		b.mu.dropped, b.mu.moved = make(map[kafka.TopicIDPartition]string), make(map[kafka.TopicIDPartition]struct{})
+	})
+	return c
+}
+
+// reconcile makes the table and the logs here what the newest image says. It waits for the disk. Meanwhile the open
+// partitions get the settings and roles of newer images, see assign.go.
 func (b *Broker) reconcile(ctx context.Context) {
-	b.mu.Lock()
-	image, changed, all, deleted := b.mu.next, b.mu.changed, b.mu.all, b.mu.deleted
-	dropped, candidates, moved := b.mu.dropped, b.mu.candidates, b.mu.moved
+	c := b.takeChanges()
+	image, changed := c.image, c.changed
 	if image == nil {
-		b.mu.Unlock()
 		return
-	}
-	first := b.mu.last == nil
-	b.mu.begun = image
-	b.mu.next, b.mu.changed, b.mu.all, b.mu.candidates = nil, make(map[kafka.TopicID]struct{}), false, false
-	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
-	b.mu.dropped, b.mu.moved = make(map[kafka.TopicIDPartition]string), make(map[kafka.TopicIDPartition]struct{})
-	b.mu.Unlock()
-	if image.FeatureLevel() >= meta.LevelReplacement {
-		b.o.Dir.AllowReplacing()
 	}
 	b.repairAll(ctx, image, changed)
 	old := b.table.Load()
 	next := old.clone()
-	if all {
-		b.resettle(image)
+	if c.all {
 		for id := range ordered.All(old.byID) {
 			changed[id] = struct{}{}
 		}
@@ -135,31 +155,25 @@ func (b *Broker) reconcile(ctx context.Context) {
 			changed[t.ID] = struct{}{}
 		}
 	}
-	b.applyChangedRoles(image, moved, changed)
+	b.examineMoved(image, c.moved, changed)
 	ids := slices.SortedFunc(maps.Keys(changed), compareTopicIDs)
 	removed := b.removeTopics(next, image, ids)
 	next.rename(image, ids)
 	b.table.Store(next) // deleted topics are gone before their logs are
-	openings := b.beginTopics(image, ids, all)
+	openings := b.beginTopics(image, ids)
 	for _, o := range openings {
 		for _, id := range o.leaving {
-			dropped[id] = o.topic.Dir()
+			c.dropped[id] = o.topic.Dir()
 		}
 	}
-	// Who leads from now on is not held up by what others wait for the disk for.
-	ready, fresh := b.apartCached(openings)
-	b.assumeAll(ready)
-	b.noteCached(fresh)
-	b.assumeAll(fresh)
+	b.assigner.await()
 	// Not before: an operator who keeps a topic's history changes its policy, and then the level.
 	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
-	if candidates {
-		b.refreshCandidates(image)
-	}
-	b.deleteAll(ctx, removed, deleted)
-	b.dropAll(ctx, next.clone(), image, dropped)
+	b.noteCached(openings)
+	b.deleteAll(ctx, removed, c.deleted)
+	b.dropAll(ctx, next.clone(), image, c.dropped)
 	b.openTopics(openings)
-	if first {
+	if c.isFirst {
 		// Before this broker counts as caught up: who elects must know what is missing.
 		b.reportDamage(ctx)
 	}
@@ -246,10 +260,6 @@ type opening struct {
 	settings *config.Topic // partitions keep it, and must not keep the opening and its image by that
 	entry    *topic
 	leaving  []kafka.TopicIDPartition // open, and to be here no more
-	// anew: its settings have changed, and every partition is told.
-	anew bool
-	// syncsCopies: it is in page-cache mode here, and may be in fsync mode on its leader.
-	syncsCopies bool
 	// created are logs that were made just now, together.
 	created map[kafka.TopicIDPartition]*log.Log
 	// logs, by index, were opened or made just now.
@@ -257,27 +267,25 @@ type opening struct {
 }
 
 // beginTopics makes the table's entries of the topics that exist.
-func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID, all bool) (openings []*opening) {
+func (b *Broker) beginTopics(image *meta.Image, ids []kafka.TopicID) (openings []*opening) {
 	for _, id := range ids {
 		if t := image.TopicByID(id); t != nil {
-			openings = append(openings, b.beginTopic(image, t, all))
+			openings = append(openings, b.beginTopic(image, t))
 		}
 	}
 	return openings
 }
 
 // beginTopic makes the table's entry for t with the partitions that are open.
-func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening {
+func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic) *opening {
 	settings, doubts := policy.InForce(b.Settings(), t)
 	if b.Doubted.note(t.ID, doubts) {
 		b.o.Log.Warn("a topic's settings cannot be obeyed as they are written", "topic", t.Name, "error", doubts[0].String())
 	}
 	n := len(t.Partitions)
 	e := &topic{name: t.Name, dir: t.Dir(), id: t.ID, deleted: t.Deleted != nil, held: t.IsHeld(),
-		partitions: make([]*partition.Partition, n), hosted: make([]bool, n), states: make([]*meta.PartitionRecord, n), configs: t.Configs,
-		mirror: t.Mirror}
-	o := &opening{image: image, topic: t, settings: &settings, entry: e, anew: true}
-	o.syncsCopies = settings.Durability == config.DurabilityPageCache && policy.MayDifferInDurability(image, t)
+		partitions: make([]*partition.Partition, n), hosted: make([]bool, n)}
+	o := &opening{image: image, topic: t, settings: &settings, entry: e}
 	for i := range t.Partitions {
 		// The metadata log lies where such a topic's would. An older version let it be made.
 		e.hosted[i] = t.Partitions[i].HasReplica(b.o.Self) && t.Name != kafka.MetadataTopic
@@ -286,8 +294,6 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	if old == nil {
 		return o
 	}
-	o.anew = all || old.again || old.held != e.held || old.deleted != e.deleted || !maps.Equal(old.configs, e.configs) ||
-		old.mirror != e.mirror
 	for i, p := range old.partitions {
 		switch {
 		case i >= n:
@@ -295,7 +301,7 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 			e.partitions[i] = b.unpark(o.id(i), t)
 		case p == nil:
 		case e.hosted[i]:
-			e.partitions[i], e.states[i] = p, old.states[i]
+			e.partitions[i] = p
 		default:
 			o.leaving = append(o.leaving, p.ID())
 		}
@@ -303,19 +309,8 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 	return o
 }
 
-// assumeAll brings the partitions that are open to what the metadata says.
-func (b *Broker) assumeAll(openings []*opening) {
-	for _, o := range openings {
-		for i, p := range o.entry.partitions {
-			if state := o.topic.Partitions[i]; p != nil && (o.anew || o.entry.states[i] != state.PartitionRecord) {
-				b.adopt(p, state, o)
-			}
-		}
-	}
-}
-
 // openTopics opens the partitions of the topics that are not, several logs at a
-// time, and publishes every topic when all are whole.
+// time, and publishes every topic when all are whole and have their roles.
 func (b *Broker) openTopics(openings []*opening) {
 	b.createAll(openings)
 	for _, deleted := range []bool{false, true} { // where not every log may be open, those of deleted topics stay closed
@@ -336,11 +331,17 @@ func (b *Broker) openTopics(openings []*opening) {
 				o.entry.partitions[i] = b.host(o, o.topic.Partitions[i], l)
 			}
 		}
+		for _, p := range o.entry.partitions {
+			if p != nil {
+				b.assigner.add(p)
+			}
+		}
 		made = append(made, o.entry)
 	}
 	if len(made) == 0 {
 		return
 	}
+	b.assigner.await()
 	b.publish(made)
 }
 
@@ -412,7 +413,7 @@ func (b *Broker) open(o *opening, state meta.Partition) *log.Log {
 	return l
 }
 
-// host makes a partition of an open log.
+// host makes a partition of an open log. The partition has no role yet.
 func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.Partition {
 	id := kafka.TopicIDPartition{TopicID: o.topic.ID, Partition: state.Index}
 	b.mu.Lock()
@@ -425,62 +426,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	p.SetName(nameOf(o.topic))
 	b.noteOpened(p, state)
 	b.noteShort(p, state, o.image)
-	b.adopt(p, state, o)
 	return p
-}
-
-// adopt makes an open partition what the metadata says.
-func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
-	c := LogConfig(o.settings)
-	c.CopyEnd = o.topic.Mirror.End(state.Index)
-	p.Log().SetConfig(c)
-	p.SetConfig(o.settings)
-	if o.settings.Groups != "" {
-		b.waiting.hasGroups.Store(true)
-	}
-	if o.settings.Tiering.Enabled {
-		b.tiering.wasEnabled.Store(true)
-	}
-	p.SyncCopies(o.syncsCopies)
-	if b.o.Configured != nil {
-		b.o.Configured(p)
-	}
-	o.entry.states[state.Index] = b.assume(p, state, o.image)
-}
-
-// assume gives a partition the role that the metadata says, and returns what needs no second look. That is
-// nil while a loss keeps it from leading, or unread records from fetching: both may end with the same metadata.
-func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
-	b.proposals.settle(p.ID(), state)
-	defer b.yields.ForgetEnded(p.ID(), state.LeaderEpoch) // when the old leadership has ended
-	standing := LocalState{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
-	standing.Lost = standing.Lost || b.awaitsTierRecovery(p, state, image)
-	if b.mustVerifyFirst(p, state) {
-		standing.ApplyRole(p, state, image, pausedFetch{b.o.Followers})
-		return nil
-	}
-	standing.ApplyRole(p, state, image, b.o.Followers)
-	if standing.Lost && state.Leader == b.o.Self {
-		return nil
-	}
-	return state.PartitionRecord
-}
-
-// refreshCandidates tells the partitions that are led here who may be in sync now,
-// also those of topics that have changed: of these only the partitions that are not
-// what they were have been told.
-func (b *Broker) refreshCandidates(image *meta.Image) {
-	for id, t := range ordered.All(b.table.Load().byID) {
-		meant := image.TopicByID(id)
-		if meant == nil {
-			continue
-		}
-		for i, p := range t.partitions {
-			if p != nil && i < len(meant.Partitions) && meant.Partitions[i].Leader == b.o.Self {
-				b.assume(p, meant.Partitions[i], image)
-			}
-		}
-	}
 }
 
 // clone is a table that may be changed. It shares what stays the same.
@@ -492,7 +438,7 @@ func (t *table) clone() *table {
 // clone is an entry that may be changed.
 func (t *topic) clone() *topic {
 	n := &topic{name: t.name, dir: t.dir, id: t.id, deleted: t.deleted, held: t.held, partitions: slices.Clone(t.partitions),
-		hosted: slices.Clone(t.hosted), states: slices.Clone(t.states), configs: t.configs, again: t.again}
+		hosted: slices.Clone(t.hosted)}
 	n.gone.Store(t.gone.Load())
 	return n
 }
@@ -501,7 +447,7 @@ func (t *topic) clone() *topic {
 // published yet.
 func (t *table) set(of *topic, index kafka.PartitionIndex, p *partition.Partition) {
 	n := of.clone()
-	n.partitions[index], n.hosted[index], n.states[index] = p, p != nil, nil
+	n.partitions[index], n.hosted[index] = p, p != nil
 	t.byID = ordered.Set(t.byID, n.id, n)
 	if named, _ := ordered.Get(t.byName, n.name); named == of {
 		t.byName = ordered.Set(t.byName, n.name, n)
@@ -549,12 +495,7 @@ func (b *Broker) finishReconcile(image *meta.Image) {
 		clock.Signal(b.spareKick)
 	}
 	b.mu.Unlock()
-	if image.TierCount() > 0 || b.tiering.wasEnabled.Load() {
-		b.tiering.wakeStarts()
-	}
-	if b.o.Reconciled != nil {
-		b.o.Reconciled()
-	}
+	b.tellRoles()
 }
 
 // LogConfig is the part of a topic's settings that its logs obey.

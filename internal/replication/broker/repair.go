@@ -85,11 +85,7 @@ func (h repairHost) NextHosted(at kafka.TopicPartition) (name kafka.TopicPartiti
 func (repairHost) LogConfig(settings *config.Topic) log.Config { return LogConfig(settings) }
 
 // LastImage implements repair.Host.
-func (h repairHost) LastImage() *meta.Image {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.mu.last
-}
+func (h repairHost) LastImage() *meta.Image { return h.assignedImage() }
 
 // Reopen implements repair.Host.
 func (h repairHost) Reopen(id kafka.TopicIDPartition) {

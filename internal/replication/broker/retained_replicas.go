@@ -233,7 +233,10 @@ func (b *Broker) advanceRetained(ctx context.Context, s *retainedState) (read in
 // metadata dictates none. A replica that is assigned here again gets deleteDir, which only ends the retention:
 // dropAll keeps its files.
 func (b *Broker) dispositionOf(s *retainedState, otherwise disposition) disposition {
-	switch image, state, exists := b.stateOf(s.ID); {
+	b.mu.Lock()
+	image := b.mu.last // Not a newer one, because a reconciliation that is under way acts on the result.
+	b.mu.Unlock()
+	switch state, exists := image.Partition(s.ID); {
 	case !exists || state.HasReplica(b.o.Self):
 		return deleteDir
 	case s.hasLaterLoss(image, state):

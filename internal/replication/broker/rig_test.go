@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,6 +40,7 @@ type rig struct {
 	followers  *followers
 	readers    broker.GroupQuerier
 	logs       func(context.Context, kafka.TopicIDPartition) []controller.StartedLog
+	reconciled atomic.Pointer[func()] // is called as Options.Reconciled, if set
 	stop       context.CancelFunc
 	done       chan struct{}
 }
@@ -97,7 +99,7 @@ func (r *rig) open() {
 		Changes: []controller.ConfigChange{{Key: "scrub.interval.ms", Value: &interval}}}}})
 	r.Broker = broker.New(broker.Options{Self: self, Env: r.ground.Env, Dir: d, Config: config.Default(), Log: slog.New(slog.DiscardHandler),
 		Controller: r.controller, Epoch: func() kafka.BrokerEpoch { return r.controller.epochOf(self) }, Followers: r.followers,
-		Readers: r.readers, Logs: r.logs})
+		Readers: r.readers, Logs: r.logs, Reconciled: r.hearReconciled})
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stop, r.done = cancel, make(chan struct{})
 	r.controller.subscribe(r.Broker.Changed)
@@ -108,6 +110,12 @@ func (r *rig) open() {
 		r.Run(ctx)
 	}()
 	r.heartbeat(1, 2, 3)
+}
+
+func (r *rig) hearReconciled() {
+	if hear := r.reconciled.Load(); hear != nil {
+		(*hear)()
+	}
 }
 
 func (r *rig) close() {

@@ -20,6 +20,7 @@ const retryEvery = time.Second
 // Run reconciles metadata and looks after the logs until ctx ends.
 func (b *Broker) Run(ctx context.Context) {
 	var group sync.WaitGroup
+	group.Go(func() { b.assigner.run(ctx) })
 	group.Go(func() { b.repairer.RunScrub(ctx) })
 	group.Go(func() { b.runUpkeep(ctx) })
 	group.Go(func() { b.runTicks(ctx) })
@@ -37,9 +38,30 @@ func (b *Broker) Run(ctx context.Context) {
 	b.runReconcile(ctx)
 	// Not deferred: a failed assertion has to end the process, and nobody waits for that.
 	group.Wait()
+	b.assigner.workers.Wait()
 }
 
-// runReconcile makes the partitions here what the metadata says, as it changes.
+// run starts the assignments that become due, until ctx ends.
+func (a *assigner) run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-a.kick:
+			a.advance(nil)
+		}
+	}
+}
+
+// startWorkerLocked starts a worker, unless one is about to look at the queue.
+func (a *assigner) startWorkerLocked() {
+	if !a.isStarting {
+		a.isStarting = true
+		a.workers.Go(a.work)
+	}
+}
+
+// runReconcile makes the logs here what the metadata says, as it changes.
 func (b *Broker) runReconcile(ctx context.Context) {
 	retry := b.o.Env.Clock.NewTimer(retryEvery)
 	defer retry.Stop()

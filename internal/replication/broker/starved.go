@@ -19,7 +19,7 @@ func (b *Broker) noteStarved(p *partition.Partition) {
 	b.mu.Lock()
 	fresh := b.mu.last != nil
 	if fresh {
-		state, ok := b.mu.last.Partition(p.ID())
+		state, ok := b.mu.begun.Partition(p.ID())
 		fresh = ok && state.InSync(b.o.Self) && state.Leader != b.o.Self
 	}
 	if fresh {

@@ -72,8 +72,7 @@ func (b *Broker) checkContinuations(led []*partition.Partition) {
 		}
 		if _, isNeeded := continuationOf(p, state, image); isNeeded {
 			b.mu.Lock()
-			b.mu.all = true
-			b.onceMoreLocked()
+			b.mu.due.all = true
 			b.mu.Unlock()
 			b.poke()
 			return

@@ -222,8 +222,8 @@ func (l *leader) runCuts() {
 
 // runCut takes one answer over.
 func (l *leader) runCut(c *cut) error {
-	// Replicate blocks role changes, which the broker applies to one partition after another. If it waited for a long
-	// checkpoint itself, it would delay the failover of every partition.
+	// Replicate blocks this partition's role changes. If it waited for a long checkpoint itself, so would an election
+	// of this replica.
 	c.n.p.Log().AwaitDiskWork()
 	before := c.n.p.Log().End()
 	err := c.n.p.Replicate(c.r)

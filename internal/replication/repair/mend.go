@@ -310,7 +310,7 @@ func rank(state meta.Partition, id kafka.BrokerID) int {
 	return 2
 }
 
-// stateOf is what the metadata says of a partition, as it was reconciled last.
+// stateOf is what the metadata says of a partition, by the newest image that roles are given by.
 func (b *Repairer) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
 	image := b.host.LastImage()
 	if image == nil {

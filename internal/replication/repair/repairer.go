@@ -43,7 +43,7 @@ type Host interface {
 	// LogConfig returns the configuration with which the broker opens the logs of a topic that has the given settings.
 	LogConfig(settings *config.Topic) log.Config
 
-	// LastImage returns the newest metadata image that the broker has applied to its partitions, or nil before the first one.
+	// LastImage returns the newest metadata image by which the broker gives its partitions their roles, or nil before the first one.
 	LastImage() *meta.Image
 	// Failed returns the partitions whose logs did not open, each with its error.
 	Failed() map[kafka.TopicIDPartition]error
