@@ -18,5 +18,6 @@
 //	tiering_test.go       eviction, and a store that is unavailable
 //	migration_test.go     a migration from Apache Kafka, which needs Java and Maven
 //	application_test.go   a load with transactions and offset commits
+//	removal_test.go       a load on a compacted and a purged topic
 //	consumer_test.go      a background consumer, and comparisons of records
 package production

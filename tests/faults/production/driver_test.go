@@ -17,6 +17,9 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
+// requestTimeout is the time after which a client leaves a broker that does not respond.
+const requestTimeout = 3 * time.Second
+
 // fault is one kind of fault.
 type fault struct {
 	name string
@@ -27,13 +30,14 @@ type fault struct {
 // faultRun is a cluster under load: two producers and a consumer use a plain and a tiered topic, and groups commit offsets.
 type faultRun struct {
 	*production.Cluster
-	t       *testing.T
-	rng     *rand.Rand
-	topics  []rig.Topic
-	ledger  *rig.Ledger
-	load    *rig.Load
-	commits *committer
-	killed  []*cluster.Node // These brokers are started after the current fault. No other may have ended.
+	t        *testing.T
+	rng      *rand.Rand
+	topics   []rig.Topic
+	ledger   *rig.Ledger
+	load     *rig.Load
+	commits  *committer
+	removals *removalLoad    // It may be nil.
+	killed   []*cluster.Node // These brokers are started after the current fault. No other may have ended.
 }
 
 // runFaults injects the faults one at a time under load, and lets the cluster recover after each. Every write must be
@@ -43,13 +47,27 @@ type faultRun struct {
 // A small run injects each fault once, with the active controller as the victim. A full run makes each broker the
 // victim of each fault, and repeats all that until it has injected at least `rounds` faults.
 func runFaults(t *testing.T, what string, rounds int, faults ...fault) {
+	runFaultsWith(t, faultOptions{}, what, rounds, faults...)
+}
+
+// faultOptions add to what runFaults does.
+type faultOptions struct {
+	removesRecords bool // A removalLoad runs too.
+}
+
+func runFaultsWith(t *testing.T, options faultOptions, what string, rounds int, faults ...fault) {
 	// With the default of slow.broker.ms, a busy test machine would get brokers demoted for minutes.
-	o := production.Options{RoundTrip: production.BetweenZones, FileSystems: []string{"ext4", "xfs"}, Set: []string{"slow.broker.ms=5000"}}
+	o := production.Options{RoundTrip: production.BetweenZones, FileSystems: []string{"ext4", "xfs"},
+		Set: []string{"slow.broker.ms=5000", "log.cleaner.backoff.ms=1000"}}
 	production.Run(t, o, func(c *production.Cluster) {
 		began, seed, injected := time.Now(), rig.Seed(t), 0
 		r := &faultRun{Cluster: c, t: t, rng: rand.New(rand.NewPCG(seed, 0)), ledger: rig.NewLedger()}
 		r.startLoad(seed)
 		defer r.load.Stop()
+		if options.removesRecords {
+			r.removals = startRemovalLoad(r, seed)
+			defer r.removals.load.Stop()
+		}
 		r.awaitRecovery()
 		awaitEviction(t, c)
 		for injected < rig.Rounds(t, 1, rounds) {
@@ -64,16 +82,19 @@ func runFaults(t *testing.T, what string, rounds int, faults ...fault) {
 			}
 		}
 		commits := r.commits.stop()
+		figures := fmt.Sprintf("also %d offset commits", commits)
+		if r.removals != nil {
+			figures += ", " + r.removals.finish()
+		}
 		r.awaitConsumer()
 		result := audit(t, c, r.load, r.ledger, r.topics).Result(what, seed)
 		result.Rounds, result.Seconds = injected, time.Since(began).Seconds()
-		result.Figures = fmt.Sprintf("also %d offset commits", commits)
+		result.Figures = figures
 		rig.Record(t, result)
 	})
 }
 
 func (r *faultRun) startLoad(seed uint64) {
-	const requestTimeout = 3 * time.Second // After it, a client leaves a broker that does not respond.
 	rolling := events
 	rolling.Configs = map[string]string{"segment.bytes": "1048576"}
 	must(r.t, r.CreateTopics(rolling))
@@ -82,7 +103,7 @@ func (r *faultRun) startLoad(seed uint64) {
 	r.load = rig.StartLoad(r.t, r.Addr(), r.ledger, seed, []rig.WriterSpec{
 		{Name: "small", Topics: r.topics, SizeMin: 16, SizeMax: 500, Window: 256, Rate: 100, Timeout: requestTimeout},
 		{Name: "large", Topics: r.topics, SizeMin: 50 << 10, SizeMax: 400 << 10, Window: 8, Rate: 1, Timeout: requestTimeout}})
-	r.load.StopAskingForEnds()
+	r.load.AllowOldEnds()
 }
 
 func (r *faultRun) victims() []*cluster.Node {
@@ -119,6 +140,9 @@ func (r *faultRun) awaitRecovery() {
 	must(r.t, r.WaitISR(waitTimeout, kafka.OffsetsTopic))
 	must(r.t, r.WaitVoters(waitTimeout))
 	spreadLeaders(r.t, r.Cluster, events.Name, production.Tiered.Name, kafka.OffsetsTopic)
+	if r.removals != nil {
+		spreadLeaders(r.t, r.Cluster, table.Name, purged.Name)
+	}
 	r.awaitWrites()
 }
 
@@ -165,12 +189,14 @@ func (r *faultRun) acknowledgedEnds() map[kafka.TopicPartition]kafka.Offset {
 // awaitConsumer waits until the consumer that ran through the faults has read every acknowledged record.
 func (r *faultRun) awaitConsumer() {
 	r.pauseLoad()
-	r.await(func(context.Context) error {
-		var live history.Live
-		r.ledger.Do(func(c *history.Checker) { live = c.Live() })
-		if live.Present < live.Acknowledged {
-			return fmt.Errorf("the consumer has read %d of %d acknowledged records", live.Present, live.Acknowledged)
-		}
-		return nil
-	})
+	r.await(func(context.Context) error { return checkConsumed(r.ledger) })
+}
+
+func checkConsumed(ledger *rig.Ledger) error {
+	var live history.Live
+	ledger.Do(func(c *history.Checker) { live = c.Live() })
+	if live.Present < live.Acknowledged {
+		return fmt.Errorf("the consumer has read %d of %d acknowledged records", live.Present, live.Acknowledged)
+	}
+	return nil
 }

@@ -22,7 +22,7 @@ import (
 )
 
 func TestProductionKills(t *testing.T) {
-	runFaults(t, "one broker, or all at once, is killed with kill -9 under load", 18,
+	runFaultsWith(t, faultOptions{removesRecords: true}, "one broker, or all at once, is killed with kill -9 under load", 18,
 		fault{"a broker is killed", func(r *faultRun, victim *cluster.Node) {
 			r.kill(victim)
 			r.awaitWrites()

@@ -31,7 +31,7 @@ func TestProducersOutliveLeaders(t *testing.T) {
 		load := rig.StartLoad(t, c.Addr(), ledger, seed, []rig.WriterSpec{
 			{Name: "franz-go", Topics: topics, SizeMin: 100, Window: 100, Rate: 5}})
 		defer load.Stop()
-		load.StopAskingForEnds()
+		load.AllowOldEnds()
 		awaitWrites := func() {
 			java.awaitAcks(t)
 			librdkafka.awaitAcks(t)

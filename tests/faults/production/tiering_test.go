@@ -31,7 +31,7 @@ func TestProductionTiering(t *testing.T) {
 			{Name: "small", Topics: topics, SizeMin: 16, SizeMax: 500, Window: 200, Rate: 100, Linger: 50 * time.Millisecond},
 			{Name: "large", Topics: topics, SizeMin: 20 << 10, SizeMax: 200 << 10, Window: 8, Rate: 2}})
 		defer load.Stop()
-		load.StopAskingForEnds()
+		load.AllowOldEnds()
 		var replays []*collector
 		for round := range rounds {
 			spreadLeaders(t, c, topic)

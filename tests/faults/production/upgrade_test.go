@@ -39,7 +39,7 @@ func TestUpgradeInProduction(t *testing.T) {
 			{Name: "small", Topics: topics, SizeMin: 16, SizeMax: 500, Window: 64, Rate: 100},
 			{Name: "large", Topics: topics, SizeMin: 50 << 10, SizeMax: 500 << 10, Window: 8, Rate: 3}})
 		defer load.Stop()
-		load.StopAskingForEnds()
+		load.AllowOldEnds()
 		updates := compact.StartLoad(t, c.Addr(), seed, []rig.Topic{table},
 			compact.WriterProfile{Codec: kgo.NoCompression(), Keys: 20, Size: 300, Burst: 5, Pace: 50 * time.Millisecond, Keep: 50})
 		stopCommits := startCommits(t, c)

@@ -47,6 +47,7 @@
 //	kafka.go     Apache Kafka's jars, fetched once, and its tools
 //	peer.go      Apache Kafka as a target, for control
 //	client.go    client options that never give up; topics
+//	ends.go      the check that end offsets never fall
 //	metric.go    a counter of a broker
 //	heap.go      the memory statistics of a broker
 //	secured.go   TLS and logins for brokers and clients (HOLDFAST_RIG_SECURED=1)

@@ -3,6 +3,7 @@ package rig
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -10,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
@@ -50,6 +50,7 @@ type Load struct {
 	mu       sync.Mutex
 	complain []string        // answers that a producer took for final
 	waits    []time.Duration // for acknowledgements, the first waitsMax since Median
+	consumed map[kafka.TopicPartition]kafka.Offset
 }
 
 type writer struct {
@@ -64,7 +65,7 @@ type writer struct {
 func StartLoad(tb testing.TB, addr string, ledger *Ledger, seed uint64, specs []WriterSpec) *Load {
 	tb.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	l := &Load{addr: addr, ledger: ledger, cancel: cancel}
+	l := &Load{addr: addr, ledger: ledger, cancel: cancel, consumed: map[kafka.TopicPartition]kafka.Offset{}}
 	seen := map[string]bool{}
 	for i, s := range specs {
 		w := &writer{spec: s, rng: rand.New(rand.NewPCG(seed, uint64(i)))}
@@ -83,7 +84,7 @@ func StartLoad(tb testing.TB, addr string, ledger *Ledger, seed uint64, specs []
 	}
 	tail := NewClient(tb, addr, kgo.ConsumePartitions(startOf(l.topics)), kgo.FetchMaxWait(200*time.Millisecond))
 	l.running.Go(func() { l.tail(ctx, tail) })
-	l.running.Go(func() { l.watchEnds(ctx, kadm.NewClient(tail)) })
+	l.running.Go(func() { l.watchEnds(ctx, tail) })
 	return l
 }
 
@@ -163,6 +164,9 @@ func (l *Load) tail(ctx context.Context, cl *kgo.Client) {
 			if near[tp] = near[tp] || age <= 100*time.Millisecond; near[tp] {
 				raise(&l.read, age)
 			}
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			l.consumed[tp] = kafka.Offset(r.Offset + 1)
 		})
 		l.ledger.Do(func(c *history.Checker) {
 			fetches.EachRecord(func(r *kgo.Record) {
@@ -177,29 +181,11 @@ func (l *Load) tail(ctx context.Context, cl *kgo.Client) {
 	}
 }
 
-// watchEnds asks for end offsets all the time: an answer must cover whatever
-// was acknowledged before the question.
-func (l *Load) watchEnds(ctx context.Context, adm *kadm.Client) {
-	for ctx.Err() == nil && !l.noEnds.Load() {
-		floors := map[kafka.TopicPartition]kafka.Offset{}
-		l.ledger.Do(func(c *history.Checker) {
-			for _, tp := range partitionsOf(l.topics) {
-				floors[tp] = c.Acknowledged(tp)
-			}
-		})
-		ends, err := adm.ListEndOffsets(ctx, namesOf(l.topics)...)
-		if err == nil && !l.oldEnds.Load() {
-			l.ledger.Do(func(c *history.Checker) {
-				ends.Each(func(o kadm.ListedOffset) {
-					tp := kafka.TopicPartition{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition)}
-					if o.Err == nil {
-						c.EndOffset(tp, kafka.Offset(o.Offset), floors[tp])
-					}
-				})
-			})
-		}
-		wait(ctx, 20*time.Millisecond)
-	}
+// Consumed returns, for each partition of which the tail reader has read a record, the offset that it reads next.
+func (l *Load) Consumed() map[kafka.TopicPartition]kafka.Offset {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.consumed)
 }
 
 func raise(most *atomic.Int64, d time.Duration) {
@@ -238,17 +224,6 @@ func (l *Load) Percentile(percent int) (time.Duration, bool) {
 	}
 	slices.Sort(waits)
 	return waits[len(waits)*percent/100], true
-}
-
-// AllowOldEnds is for accidents after which a leader that others have replaced still
-// talks to clients and does not know yet: it names its own end, as in Apache Kafka.
-// Reads and acknowledgements are judged as before.
-func (l *Load) AllowOldEnds() { l.oldEnds.Store(true) }
-
-// StopAskingForEnds is AllowOldEnds for many clusters side by side: the questions cost more than a light load.
-func (l *Load) StopAskingForEnds() {
-	l.AllowOldEnds()
-	l.noEnds.Store(true)
 }
 
 // Pause stops new sends and waits at most d until every record has its answer.
