@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
+	table "holdfast/internal/storage/producer"
 )
 
 // rewound names a final scenario for backups: `topic recover` discards records that have been backed up, and new
@@ -88,7 +89,7 @@ func (r *replica) appendUnseen() {
 	if err != nil {
 		w.find("a batch is not built: %v", err)
 	}
-	r.p.Append(partition.AppendRequest{Records: data, Own: true, Epoch: r.p.Offsets().Epoch})
+	r.p.Append(partition.AppendRequest{Records: data, Internal: &table.Internal{Epoch: r.p.Offsets().Epoch}})
 }
 
 // forceRecovery does what `topic recover` does: it fences the other replicas and makes the broker `behind` the

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
@@ -69,13 +68,6 @@ func (c *checker) acked(p *producer, b *batch, by *node, receipt partition.Recei
 		c.w.find("sequence %d of producer %d is acknowledged at offset %d and at %d", b.sequence, p.pid, d.acked, receipt.Base)
 	}
 	d.acked = receipt.Base
-}
-
-// isCommittedBelow reports whether the batch was committed at an offset below end.
-func (c *checker) isCommittedBelow(p *producer, b *batch, end kafka.Offset) bool {
-	return end > 0 && slices.ContainsFunc(c.historyOf(p.id()).spans, func(x span) bool {
-		return x.base < end && x.producer == p.pid && x.sequence == b.sequence && x.crc == b.crc
-	})
 }
 
 // read: what a consumer gets is committed, and is what everybody gets. It returns

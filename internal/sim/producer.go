@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	table "holdfast/internal/storage/producer"
 )
 
 const topicName = "user_access_log_topic"
@@ -289,8 +290,6 @@ func (p *producer) pump() {
 type produced struct {
 	code    kafka.ErrorCode
 	receipt partition.Receipt
-	// removedEnd is set with UNKNOWN_PRODUCER_ID. Below it, the leader may have deleted or compacted records.
-	removedEnd kafka.Offset
 }
 
 func (p *producer) send(b *batch) {
@@ -303,10 +302,13 @@ func (p *producer) send(b *batch) {
 		return
 	}
 	b.asking++
-	to, isBehind := p.leader, b != p.window[0]
+	to, earlier := p.leader, table.Earlier{}
+	if b != p.window[0] { // There are no connections here, so any earlier batch that is not done may have been refused.
+		earlier.Refused = kafka.ErrOutOfOrderSequenceNumber
+	}
 	ask(w, rpc[produced]{to: to, limit: produceGive,
 		handle: func(reply func(produced)) {
-			to.produce(p.id(), partition.AppendRequest{Records: bytes.Clone(b.bytes), Behind: isBehind}, reply)
+			to.produce(p.id(), partition.AppendRequest{Records: bytes.Clone(b.bytes), Earlier: earlier}, reply)
 		},
 		done: func(a produced, ok bool) {
 			b.asking--
@@ -325,9 +327,6 @@ func (p *producer) answered(b *batch, to *node, a produced, ok bool) {
 	if ok && a.code == kafka.ErrNone {
 		w.check.acked(p, b, to, a.receipt)
 		p.l.lastAck = w.now
-	}
-	// A leader may refuse a retry that it cannot compare. The batch is committed, so the producer goes on with the next.
-	if ok && (a.code == kafka.ErrNone || w.check.isCommittedBelow(p, b, a.removedEnd)) {
 		b.done = true
 		for len(p.window) > 0 && p.window[0].done {
 			p.window = p.window[1:]
@@ -375,10 +374,6 @@ func (n *node) produce(id kafka.TopicIDPartition, request partition.AppendReques
 	}
 	if n.w.o.Trace != nil {
 		n.w.note("%s appends: code %d, %+v", r, result.Code, result.Receipt)
-	}
-	if result.Code == kafka.ErrUnknownProducerID {
-		reply(produced{code: result.Code, removedEnd: max(r.l.Start(), r.l.CompactionState().SupersedeEnd, r.l.CompactionState().Reaped)})
-		return
 	}
 	if result.Code != kafka.ErrNone || !result.Waiting {
 		reply(produced{code: result.Code, receipt: result.Receipt})

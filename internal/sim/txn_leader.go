@@ -80,13 +80,13 @@ func (l txnLeader) append(b *txnBatch, claim table.Verification, reply func(prod
 			return
 		}
 	}
-	l.n.produce(b.to, partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim, First: true}, reply)
+	l.n.produce(b.to, partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &claim}, reply)
 }
 
 // appendUnchecked is a planted fault: it appends a client's batch as if the broker had written it, which bypasses
 // the partition's checks.
 func (l txnLeader) appendUnchecked(r *replica, b *txnBatch, reply func(produced)) {
-	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{}, Own: true, Epoch: r.p.Offsets().Epoch}
+	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{}, Internal: &table.Internal{Epoch: r.p.Offsets().Epoch}}
 	l.n.produce(b.to, request, reply)
 }
 

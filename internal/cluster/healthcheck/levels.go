@@ -101,6 +101,8 @@ func featuresFromLevel15(level int) []string {
 		return []string{"the cluster can balance its load continuously", "a topic can name the racks of its leaders (leader.racks)"}
 	case 28:
 		return []string{"ACLs for the groups in a token, such as Group:payments, take effect"}
+	case 29:
+		return []string{"the retry of a deleted or compacted batch is recognised also after a restart, and by a new replica"}
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelGroupACLs
+	FeatureLevelMax FeatureLevel = LevelChecksums
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -212,6 +212,10 @@ const LevelLoad FeatureLevel = 27
 
 // LevelGroupACLs makes ACLs for the groups in a token count. An older broker would ignore a DENY for a group.
 const LevelGroupACLs FeatureLevel = 28
+
+// LevelChecksums allows logs to store the checksums of each producer's last batches. An older broker cannot read that producer
+// state, and would forget the producers whose records are deleted.
+const LevelChecksums FeatureLevel = 29
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

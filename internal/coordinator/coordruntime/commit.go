@@ -68,7 +68,7 @@ func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Verifica
 	for _, r := range e.Records {
 		s.mu.builder.Append(now, r.Key, r.Value)
 	}
-	return s.appendBuiltLocked(e.Seq, partition.AppendRequest{Reserve: e.Reserve, Claim: claim})
+	return s.appendBuiltLocked(e.Seq, claim, e.Reserve)
 }
 
 // AppendCopies appends copies of records that are already in the log, without passing them to the state machine.
@@ -88,22 +88,22 @@ func (s *Shard[M, A]) AppendCopies(pick func(m M) ([]record.Record, error)) (int
 	for _, r := range records {
 		s.mu.builder.Append(r.Timestamp, r.Key, r.Value)
 	}
-	if code := s.appendBuiltLocked(0, partition.AppendRequest{}); code != kafka.ErrNone {
+	if code := s.appendBuiltLocked(0, nil, false); code != kafka.ErrNone {
 		return 0, code
 	}
 	return len(records), nil
 }
 
-// appendBuiltLocked appends the batch in the shard's builder, with the options in r. `seq` is the sequence number
-// of the effects that the batch belongs to.
-func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, r partition.AppendRequest) kafka.ErrorCode {
+// appendBuiltLocked appends the batch in the shard's builder. `seq` is the sequence number of the effects that the batch
+// belongs to.
+func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, claim *producer.Verification, usesReserve bool) kafka.ErrorCode {
 	bytes, err := s.mu.builder.Build(nil)
 	if err != nil {
 		s.h.o.Log.Error("cannot encode records of "+s.h.o.Noun, "partition", s.Index(), "error", err)
 		return kafka.ErrUnknownServerError
 	}
-	r.Records, r.Own, r.Epoch, r.Asked, r.Wait, r.Waiter = bytes, true, s.epoch, -1, partition.WaitISR, s.waiter()
-	result := s.part.Append(r)
+	result := s.part.Append(partition.AppendRequest{Records: bytes, Claim: claim, Asked: -1, Wait: partition.WaitISR, Waiter: s.waiter(),
+		Internal: &producer.Internal{Epoch: s.epoch, UsesReserve: usesReserve}})
 	if result.Code != kafka.ErrNone {
 		s.h.o.Log.Warn(s.h.o.Noun+" cannot be written", "partition", s.Index(), "records", s.mu.builder.Count(),
 			"bytes", len(bytes), "code", result.Code.Error(), "why", result.Message)

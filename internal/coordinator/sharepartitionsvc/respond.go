@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
 )
 
 // RespondWithin is how long a broker waits for a commit before it responds "not committed yet". The time is short
@@ -82,7 +83,7 @@ func (d *Dispatcher) writeDeadLetters(w *purgatory.Waiter, q *wire.WriteLettersR
 	} else if faults := part.Config().DeadLetterFaults(); len(faults) > 0 {
 		result.Code, result.Message = kafka.ErrPolicyViolation, faults[0].Why+": set its "+faults[0].Setting
 	} else if q.End == 0 {
-		result = part.Append(partition.AppendRequest{Records: q.Records, Own: true, Epoch: result.Receipt.Epoch, Asked: -1,
+		result = part.Append(partition.AppendRequest{Records: q.Records, Internal: &producer.Internal{Epoch: result.Receipt.Epoch}, Asked: -1,
 			Wait: partition.WaitISR, Waiter: w})
 	}
 	if !result.Waiting {

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/producer"
 )
 
 const (
@@ -313,9 +314,9 @@ func (x *saveTask) read(ctx context.Context, o partition.Offsets) (f mirrorsourc
 // append appends a batch of late records. In a compacted topic the append succeeds only if the log still ends where
 // the scan ended, because a client may have written one of the keys since.
 func (x *saveTask) append(batch []byte, appended func()) error {
-	r := partition.AppendRequest{Records: batch, Own: true, Epoch: x.epoch, Asked: -1, Wait: partition.WaitISR}
+	r := partition.AppendRequest{Records: batch, Internal: &producer.Internal{Epoch: x.epoch}, Asked: -1, Wait: partition.WaitISR}
 	if x.IsCompacted {
-		r.At = new(x.seen)
+		r.Internal.At = new(x.seen)
 	}
 	switch result := x.p.Append(r); result.Code {
 	case kafka.ErrNone:

@@ -106,6 +106,9 @@ func (a *assigner) advance(alsoLocked func()) {
 	if image.FeatureLevel() >= meta.LevelReplacement {
 		b.o.Dir.AllowReplacing()
 	}
+	if image.FeatureLevel() >= meta.LevelChecksums {
+		b.o.Dir.AllowChecksums()
+	}
 	if due.all {
 		b.resettle(image)
 	}

@@ -373,11 +373,11 @@ func (r *replica) retries(headers []record.Header) error {
 		is.Apply(h, 0)
 	}
 	for _, h := range r.headers {
-		want, err := was.Check(h, 0)
-		if err != nil || !want.Duplicate || h.Attributes.Control() {
+		want, err := was.Check(h)
+		if err != kafka.ErrNone || !want.Exists || h.Attributes.Control() {
 			continue
 		}
-		if got, err := is.Check(h, 0); err != nil || !got.Duplicate || got.Base != want.Base || got.Last != want.Last {
+		if got, err := is.Check(h); err != kafka.ErrNone || !got.Exists || got.Base != want.Base || got.Last != want.Last {
 			return fmt.Errorf("the batch at %d again: %+v, %v; expected %+v", h.BaseOffset, got, err, want)
 		}
 	}

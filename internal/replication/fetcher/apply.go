@@ -54,7 +54,7 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	p := a.part
 	r := partition.Replicated{Epoch: a.asked.Epoch, From: a.asked.From, Records: p.RecordBatches,
 		HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset), Code: kafka.ErrorCode(p.ErrorCode), Later: flushes}
-	r.Told = toldIn(p)
+	r.Told, r.Producers = toldIn(p), bytes.Clone(p.Producers)
 	r.Dates = log.Dates{Base: kafka.Offset(p.Dates.Base), End: kafka.Offset(p.Dates.End), Epoch: kafka.LeaderEpoch(p.Dates.Epoch),
 		First: kafka.Timestamp(p.Dates.First), Last: kafka.Timestamp(p.Dates.Last)}
 	r.Blind = isr.BlindSpot{Below: kafka.LeaderEpoch(p.Blind.Below), RanUntil: kafka.Timestamp(p.Blind.RanUntil)}
@@ -63,7 +63,7 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}
 	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange {
-		r.Records, r.Producers = nil, bytes.Clone(p.Producers)
+		r.Records = nil
 		a.later = &r
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/producer"
 )
 
 // A replica that has missed tombstones must re-replicate, but its disk cannot hold two copies. The old copy must be
@@ -66,7 +67,8 @@ func TestScenario_IdleProducersOnANewCopy(t *testing.T) {
 	c.catchUp(b)
 	c.elect(b, b)
 	const refused = kafka.ErrOutOfOrderSequenceNumber
-	first, behind := partition.AppendRequest{First: true}, partition.AppendRequest{Behind: true}
+	first, behind := partition.AppendRequest{}, partition.AppendRequest{Earlier: producer.Earlier{Refused: kafka.ErrNotEnoughReplicas}}
+	unanswered := partition.AppendRequest{Earlier: producer.Earlier{Unanswered: producer.SomeUnanswered}}
 	for _, x := range []struct {
 		what     string
 		id       kafka.ProducerID
@@ -74,9 +76,9 @@ func TestScenario_IdleProducersOnANewCopy(t *testing.T) {
 		request  partition.AppendRequest
 		want     kafka.ErrorCode
 	}{
-		{"unknown, behind a refused batch", 1, 2, behind, refused},
+		{"unknown, behind a refused batch", 1, 2, behind, kafka.ErrNotEnoughReplicas},
 		{"unknown", 1, 1, first, kafka.ErrNone},
-		{"known by an old batch, and something may be under way", 2, 3, partition.AppendRequest{}, refused},
+		{"known by an old batch, and something may be under way", 2, 3, unanswered, kafka.ErrNotLeaderOrFollower},
 		{"known by an old batch", 2, 3, first, kafka.ErrNone},
 		{"a gap behind a batch that compaction has not seen", 2, 5, first, refused},
 		{"a gap behind the last batch that it has seen", 3, 2, first, refused},

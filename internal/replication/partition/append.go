@@ -1,5 +1,8 @@
 package partition
 
+// The path of a batch has three parts. serving/api/produce_batch.go supplies the facts about the request, producer.Decide
+// (storage/producer/decide.go) decides, and this file supplies the facts about the partition and acts on the decision.
+
 import (
 	"errors"
 	"time"
@@ -19,42 +22,36 @@ type AppendRequest struct {
 	// Records is one encoded batch. Append writes offsets and the leader epoch
 	// into it; the caller may reuse it as soon as Append has returned.
 	Records []byte
-	// Asked is the acks value that the client sent: 0, 1 or -1. It is counted;
-	// what it means is Policy's matter.
-	Asked int16
-	// Own says that the batch is the broker's own: the limits on what clients may
-	// write, of its size and of its records' times, do not count for it. It is
-	// written in the leader epoch Epoch or not at all: what the broker has decided in
-	// an older one may be overtaken.
-	Own   bool
-	Epoch kafka.LeaderEpoch
-	// At is the offset that the batch has to get, or it is refused with ErrOffsetOutOfRange; nil: any.
-	At *kafka.Offset
-	// Later says that the caller has the flush round begun that makes the batch durable.
-	Later bool
-	// First says that nothing of the producer for this partition is under way before the
-	// batch: it may begin with any sequence if the producer is older than the topic, or if
-	// compaction may have removed the batches before it.
-	First bool
-	// Behind says that an earlier batch of the producer was refused and will come again. This one is
-	// not taken on trust, even where the partition may have forgotten the producer.
-	Behind bool
-	// Owner is who writes, where a producer's epoch belongs to somebody; else the zero one.
+
+	// Owner is the user who sent the batch, if producer epochs belong to users.
 	Owner producer.Owner
-	// Claim is set for a transactional batch, and for no other: see Transactions.Begin. Such a batch has no owner and waits
-	// for the whole ISR. If it is the broker's own, Transactions.Admit has the last word, and its sequence does not count.
+	// Claim is set for a transactional batch, and for no other: see Transactions.Begin. Such a batch has no owner, and waits
+	// for the whole ISR.
 	Claim *producer.Verification
-	// Reserve says that the batch ends a transaction, and may use half of the disk's reserve.
-	Reserve bool
+	// Internal is set if the broker itself writes the batch. The topic's limits on sizes and timestamps then do not apply.
+	Internal *producer.Internal
+	// Earlier describes the producer's earlier batches on the connection. Connection is needed if it says NotLookedUp.
+	Earlier    producer.Earlier
+	Connection Connection
+	// StoreDeadline is until when a retry may wait for the download of the evicted batch that it is compared with.
+	StoreDeadline time.Time
+
+	// Asked is the acks value that the client sent: 0, 1 or -1. It is only counted.
+	Asked int16
 	// Wait says what the acknowledgement stands for.
 	Wait Wait
 	// Waiter is told when the outcome is known; nil when nobody waits. It is
 	// registered only when the result says Waiting.
 	Waiter *purgatory.Waiter
-	// StoreDeadline is until when a retry may wait for the download of the evicted batch that it is compared with.
-	StoreDeadline time.Time
+	// CallerFlushes is true if the caller starts the flush round that makes the batch durable, so that batches can share one.
+	CallerFlushes bool
+}
 
-	twin storedDuplicate // the stored batch with the same numbers, once it was compared
+// Connection is the client connection on which a batch has arrived.
+type Connection interface {
+	// LookUpEarlier describes the batches that the producer has sent to the partition before the batch `next`. The result does
+	// not say NotLookedUp. The partition's lock is not held.
+	LookUpEarlier(to *Partition, next producer.Origin) producer.Earlier
 }
 
 // Wait is what an acknowledgement stands for.
@@ -71,6 +68,10 @@ const (
 type AppendResult struct {
 	// Code is ErrNone when the batch is in the log (or was there already).
 	Code kafka.ErrorCode
+	// IsHeldBack is true if the batch is refused only because of an earlier batch of its connection.
+	IsHeldBack bool
+	// Waiting: the waiter was registered; ask Outcome when it completes.
+	Waiting bool
 	// Message and Records explain a refusal (KIP-467).
 	Message string
 	Records []record.RecordError
@@ -79,11 +80,8 @@ type AppendResult struct {
 	Origin producer.Origin
 	// AppendTime is the broker's time in topics with LogAppendTime.
 	AppendTime kafka.Timestamp
-	LogStart   kafka.Offset
-	// Waiting: the waiter was registered; ask Outcome when it completes.
-	Waiting bool
-
-	compare *storedDuplicate // set: nothing is decided, and the batch has to be compared with this one first
+	// LogStart is also set with UNKNOWN_PRODUCER_ID. Clients need it before they continue with a new producer id or epoch.
+	LogStart kafka.Offset
 }
 
 // Receipt names an append by leader epoch and offsets [Base, End).
@@ -92,119 +90,274 @@ type Receipt struct {
 	Base, End kafka.Offset
 }
 
-// Append validates one batch, writes it to the log and hands it to the next
-// flush round. It does not wait for the disk.
+// Append validates one batch, and does what producer.Decide says: it writes the batch to the log and hands it to the next
+// flush round, acknowledges it as a retry, or refuses it. It waits for the disk or the object store only to compare a retry.
 func (p *Partition) Append(r AppendRequest) AppendResult {
 	p.count(r.Asked)
 	p.flow.appends.Add(1)
-	result := p.append(r)
-	if result.Code != kafka.ErrNone {
-		p.flow.refused.Add(1)
-	}
-	return result
-}
-
-func (p *Partition) append(r AppendRequest) AppendResult {
-	c, at := p.config.Load(), p.clock.Now()
-	now := p.outward.appendTime(at)
-	rules := p.rules(c, p.outward.rulesTime(at))
-	if r.Own {
-		rules.MaxBytes, rules.BeforeMax, rules.AfterMax = 0, record.NoBound, record.NoBound
-	}
 	if r.Claim != nil {
-		rules.Transactional, r.Owner, r.Wait = true, producer.Owner{}, WaitISR
+		r.Owner, r.Wait = producer.Owner{}, WaitISR
 	}
-	sums := p.log.Sum(r.Records)
-	header, err := record.ValidateSummed(r.Records, sums.Batch, rules)
-	if err != nil {
-		return refuse(err)
-	}
-	if c.CompressionType != config.CompressionProducer {
-		// Rare: the topic demands its own codec.
-		target := record.Compression{Codec: record.Codec(c.CompressionType), Level: c.CompressionLevel}
-		if r.Records, header, err = record.Recompress(r.Records, header, target, rules); err != nil {
-			return refuse(err)
-		}
-		sums = log.Sums{}
-	}
+	c, at := p.config.Load(), p.clock.Now()
+	rules := validationRules(c, &r, p.outward.rulesTime(at))
+	b := producer.Batch{Records: r.Records, Owner: r.Owner, Claim: r.Claim, Internal: r.Internal, Earlier: r.Earlier}
+	sums := p.validate(&b, c, rules)
 	for {
 		var a after
+		facts := producer.Partition{HasLogAppendTime: c.LogAppendTime}
 		p.mu.Lock()
-		result, admitted := p.admitNonMirrorLocked(&a)
-		if admitted {
-			result = p.appendLocked(r, c, header, sums, now)
-		}
-		if result.compare != nil {
+		d := p.decideLocked(&facts, &r, &b, &a)
+		var result AppendResult
+		switch d.Action {
+		case producer.CompareWithLog, producer.CompareWithStore:
+			b.Comparison = producer.Comparison{Epoch: p.mu.epoch, Base: d.Original.Base}
 			p.release(&a)
-			r.twin = *result.compare
-			r.twin.match = p.compareDuplicate(r.twin, &r, rules)
+			if d.Action == producer.CompareWithLog {
+				b.Comparison.Match = p.compareWithLog(d.Original, &b, rules)
+			} else {
+				b.Comparison.Match = p.compareWithStore(d.Original, b.Records, rules, r.StoreDeadline)
+			}
 			continue
+		case producer.LookUpUnanswered:
+			p.release(&a)
+			b.Earlier = r.Connection.LookUpEarlier(p, producer.OriginOf(b.Header))
+			continue
+		case producer.Append:
+			result = p.acceptLocked(&r, &b, sums, p.outward.appendTime(at))
+		case producer.AcknowledgeRetry:
+			result = p.acknowledgeRetryLocked(&r, &b, d.Original, c)
+		case producer.Refuse:
+			result = p.refuseLocked(&b, &d)
 		}
 		if result.Code == kafka.ErrNone {
+			result.LogStart = facts.LogStart
 			p.appendedLocked(at, &a)
+		} else {
+			p.flow.refused.Add(1)
 		}
 		p.release(&a)
 		return result
 	}
 }
 
-// appendedLocked tells the leader's rules and the followers that the log is longer.
-func (p *Partition) appendedLocked(at time.Time, a *after) {
-	p.applyLocked(p.mu.lead.Appended(p.log.End(), at), a)
-	if p.mu.fetchers.Len() > 0 {
-		a.wake = p.mu.fetchers.TakeAll(a.wake)
+// validationRules returns what the topic demands of the batch's size, keys and timestamps.
+func validationRules(c *config.Topic, r *AppendRequest, now kafka.Timestamp) record.Rules {
+	rules := record.Rules{MaxBytes: c.MaxMessageBytes, Compacted: c.Compact, LogAppendTime: c.LogAppendTime,
+		Now: now, BeforeMax: c.TimestampBeforeMax, AfterMax: c.TimestampAfterMax, Transactional: r.Claim != nil}
+	if r.Internal != nil {
+		rules.MaxBytes, rules.BeforeMax, rules.AfterMax = 0, record.NoBound, record.NoBound
 	}
+	return rules
 }
 
-func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	if p.Name().IsDeleted() { // since the request has found it
-		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the topic is deleted"}
+// validate verifies the batch's checksum and structure, and converts it to the topic's codec and append time. It sets
+// b.Header or b.Invalid, and returns the checksums that the log need not compute again.
+func (p *Partition) validate(b *producer.Batch, c *config.Topic, rules record.Rules) log.Sums {
+	sums := p.log.Sum(b.Records)
+	var err error
+	b.Header, err = record.ValidateSummed(b.Records, sums.Batch, rules)
+	if err == nil && c.CompressionType != config.CompressionProducer {
+		target := record.Compression{Codec: record.Codec(c.CompressionType), Level: c.CompressionLevel}
+		b.Records, b.Header, err = record.Recompress(b.Records, b.Header, target, rules)
+		sums = log.Sums{}
+	}
+	if err != nil {
+		b.Invalid = rejectionOf(err)
+	}
+	return sums
+}
+
+func rejectionOf(err error) *record.Rejection {
+	if rejection, ok := errors.AsType[*record.Rejection](err); ok {
+		return rejection
+	}
+	if code, ok := errors.AsType[kafka.ErrorCode](err); ok {
+		return &record.Rejection{Code: code}
+	}
+	return &record.Rejection{Code: kafka.ErrUnknownServerError, Message: err.Error()}
+}
+
+// decideLocked collects the facts, and asks producer.Decide. The log of a promoted mirror is padded first.
+func (p *Partition) decideLocked(facts *producer.Partition, r *AppendRequest, b *producer.Batch, a *after) producer.Decision {
+	if p.mu.term.FirstOwn > 0 && b.Invalid == nil {
+		if failed := p.padPromotedLocked(a); failed.Code != kafka.ErrNone {
+			return producer.Decision{Action: producer.Refuse, Code: failed.Code, Message: failed.Message}
+		}
 	}
 	r.Wait = p.effectiveWaitLocked(r.Wait)
-	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
-		return refusal
+	b.WaitsForISR = r.Wait == WaitISR
+	p.collectFactsLocked(facts)
+	if facts.IsLeader && b.Claim != nil {
+		facts.Txns, facts.Table = p.Transactions().termLocked()
 	}
-	if r.Own && r.Epoch != p.mu.lead.Epoch() {
-		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
+	return producer.Decide(facts, b)
+}
+
+// collectFactsLocked fills in the facts about the partition that do not depend on the batch.
+func (p *Partition) collectFactsLocked(f *producer.Partition) {
+	f.IsMirror, f.IsSuspended, f.IsDeleted = p.mu.term.IsMirror, p.mu.suspended, p.Name().IsDeleted()
+	if f.IsLeader = p.mu.role == leads && !p.mu.suspended; !f.IsLeader {
+		return // A follower may be truncating its log without the lock.
 	}
-	if r.Claim != nil && p.mu.term.IsClosed {
-		return closedRefusal
+	f.Epoch, f.IsClosed, f.IsBelowMinISR = p.mu.epoch, p.mu.term.IsClosed, !p.mu.lead.CanAppend()
+	if f.Failure = p.mu.failed; f.Failure == nil {
+		f.Failure = p.storage.Err() // A partition in page-cache mode submits nothing, and so hears of no failure.
 	}
-	if r.At != nil && *r.At != p.log.End() {
-		return AppendResult{Code: kafka.ErrOffsetOutOfRange, Message: "the log has grown"}
+	f.IsDiskFull = p.storage.Full()
+	f.IsReserveSpent = f.IsDiskFull && !datadir.HasRoomToEnd(p.storage)
+	f.NeedsFullFollower = diskReserve{p}.isNeededLocked()
+	if group := p.refusesForLocked(); group != "" {
+		f.RetentionRefusal = groupretention.Refusal(group)
 	}
-	if r.Claim != nil {
-		return Transactions{p}.appendLocked(r, c, h, sums, now)
-	}
-	producers := p.producersLocked()
-	verdict, err := checkSequence(producers, h, &r, p.oldProducers, p.log.CompactionState().SupersedeEnd)
-	switch {
-	case verdict.Duplicate:
-		return p.duplicateLocked(r, c, h, verdict)
-	case p.mu.term.IsClosed: // after the duplicates: who is refused a batch that is stored would write it again at the source
-		return closedRefusal
-	case !producers.Admits(h, r.Owner):
-		return p.refuseProducer("somebody else writes with this producer id and epoch")
-	case isEpochInUse(h, err) && !ownerKnown(producers, h, r.Owner):
-		return p.refuseProducer("somebody has begun this epoch of the producer id")
-	case err != nil:
-		return refuse(err)
-	}
-	if p.faulty != nil {
-		if result, done := p.appendFaultyLocked(r, h, now); done {
+	f.LocalStart, f.End = p.log.Start(), p.log.End()
+	tier := p.Tier() // Read after the local start, because an eviction is allowed by a record that must be seen with it.
+	f.LogStart, f.IsBehindStore = tier.logStart(f.LocalStart), f.End < tier.Evictable
+	f.CompactedEnd, f.OldProducers, f.Table = p.log.CompactionState().SupersedeEnd, p.oldProducers, p.producersLocked()
+}
+
+// Admits says how an append that waits for every in-sync replica would be refused
+// now, whatever it is; ErrNone when it would not. The next one may fare otherwise.
+func (p *Partition) Admits() kafka.ErrorCode {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.checkWritableLocked(false).Code
+}
+
+// checkWritableLocked applies producer.Partition.CheckWritable to a write that waits for the ISR.
+func (p *Partition) checkWritableLocked(usesReserve bool) AppendResult {
+	var facts producer.Partition
+	p.collectFactsLocked(&facts)
+	code, message := facts.CheckWritable(true, usesReserve)
+	return AppendResult{Code: code, Message: message}
+}
+
+// acceptLocked appends a new batch, and remembers its transaction or its owner.
+func (p *Partition) acceptLocked(r *AppendRequest, b *producer.Batch, sums log.Sums, now kafka.Timestamp) AppendResult {
+	r.Records = b.Records
+	if p.faulty != nil && b.Claim == nil {
+		if result, done := p.appendFaultyLocked(r.Records, b.Header, now); done {
 			return result
 		}
 	}
-	result := p.storeLocked(&r, h, sums, now)
-	if result.Code == kafka.ErrNone {
-		producers.Own(h, r.Owner)
+	result := p.storeLocked(r, b.Header, sums, now)
+	switch {
+	case result.Code != kafka.ErrNone:
+	case b.Claim != nil:
+		term, table := p.Transactions().termLocked()
+		term.Joined(table, *b.Claim)
+	case b.Owner != producer.Owner{}:
+		p.producersLocked().Own(b.Header, b.Owner)
 	}
 	return result
 }
 
+// acknowledgeRetryLocked answers a retry with the offsets of its original. The response waits until those are committed.
+func (p *Partition) acknowledgeRetryLocked(r *AppendRequest, b *producer.Batch, o producer.Original, c *config.Topic) AppendResult {
+	p.producersLocked().Own(b.Header, b.Owner)
+	result := AppendResult{AppendTime: kafka.NoTimestamp, Origin: producer.OriginOf(b.Header),
+		Receipt: Receipt{Epoch: p.mu.epoch, Base: o.Base, End: o.Last + 1}}
+	if c.LogAppendTime {
+		result.AppendTime = o.AppendTime
+	}
+	result.Waiting = p.parkLocked(result.Receipt.End, r)
+	return result
+}
+
+// refuseLocked returns the response to a refused batch.
+func (p *Partition) refuseLocked(b *producer.Batch, d *producer.Decision) AppendResult {
+	if d.IsOvertaken {
+		term, table := p.Transactions().termLocked()
+		term.MarkOvertaken(table, b.Header.ProducerID)
+	}
+	result := AppendResult{Code: d.Code, Message: d.Message, IsHeldBack: d.IsHeldBack}
+	if b.Invalid != nil && !d.IsHeldBack {
+		result.Records = b.Invalid.Records
+	}
+	if d.Code == kafka.ErrUnknownProducerID {
+		result.LogStart = p.logStart()
+	}
+	return result
+}
+
+// compareWithLog compares a batch with its original in the local log. It runs without the partition's lock, because the disk
+// may be slow, and both batches may need decompression.
+func (p *Partition) compareWithLog(o producer.Original, b *producer.Batch, rules record.Rules) producer.Match {
+	stored, err := p.readOriginal(o)
+	h, _ := record.ParseHeader(stored) // Without a header, h is zero and has no records.
+	switch {
+	case err != nil && !errors.Is(err, log.ErrOffsetOutOfRange):
+	case h.IsGap():
+		return producer.DeclaredLost
+	case isWhole(h, o) && producer.OriginOf(h) == producer.OriginOf(b.Header):
+		var isSame bool
+		if isSame, err = record.SameRecords(stored, b.Records, rules); err == nil {
+			return matchOf(isSame)
+		}
+	case p.log.HasGivenUp(o.Base, o.Last+1): // The gap itself is deleted, or the loss has raised the log start.
+		return producer.DeclaredLost
+	default:
+		return producer.NotInLog
+	}
+	p.tellUnreadable(err)
+	return producer.Unreadable
+}
+
+// readOriginal returns what the local log has at the original's offsets. It verifies the bytes, so that corruption is not
+// mistaken for a different batch.
+func (p *Partition) readOriginal(o producer.Original) ([]byte, error) {
+	rng, err := p.log.ReadVerified(max(o.Base, p.log.Start()), o.Last+1, 0, true)
+	if err != nil {
+		return nil, err
+	}
+	if rng.Source == nil {
+		return nil, log.ErrOffsetOutOfRange
+	}
+	defer rng.Source.Release()
+	b := make([]byte, rng.Length)
+	if n, err := rng.Source.ReadAt(b, rng.Position); n < len(b) {
+		return nil, err
+	}
+	return b, nil
+}
+
+// compareWithStore compares a batch with its evicted original. A download continues after the deadline, so that the client's
+// next attempt finds the original in the cache.
+func (p *Partition) compareWithStore(o producer.Original, sent []byte, rules record.Rules, deadline time.Time) producer.Match {
+	expired := make(chan struct{})
+	timer := p.clock.AfterFunc(deadline.Sub(p.clock.Now()), func() { close(expired) })
+	defer timer.Stop()
+	stored, err := p.readStoreUntil(expired, o.Base, 1)
+	if err != nil {
+		return producer.NotDownloaded
+	}
+	switch h, err := record.ParseHeader(stored); {
+	case h.IsGap():
+		return producer.DeclaredLost
+	case err != nil || !isWhole(h, o):
+		return producer.NotInStore
+	}
+	isSame, err := record.SameRecords(stored, sent, rules)
+	if err != nil {
+		return producer.Unreadable
+	}
+	return matchOf(isSame)
+}
+
+// isWhole reports whether the stored batch h has the original's offsets, and a record for each of them.
+func isWhole(h record.Header, o producer.Original) bool {
+	return h.BaseOffset == o.Base && h.BaseOffset+kafka.Offset(h.Count) == o.Last+1
+}
+
+func matchOf(isSame bool) producer.Match {
+	if isSame {
+		return producer.Equal
+	}
+	return producer.Different
+}
+
 // storeLocked writes a batch that has passed every check.
 func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	result := AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(), Origin: producer.OriginOf(h)}
+	result := AppendResult{AppendTime: kafka.NoTimestamp, Origin: producer.OriginOf(h)}
 	base, epoch := p.log.End(), p.mu.lead.Epoch()
 	record.SetBase(r.Records, base, epoch)
 	h.BaseOffset, h.LeaderEpoch = base, epoch
@@ -215,18 +368,18 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 	if err != nil {
 		return p.appendFailedLocked(err)
 	}
-	if refusal := p.submitLocked(span, r.Records, r.Later); refusal.Code != kafka.ErrNone {
+	if refusal := p.submitLocked(span, r.Records, r.CallerFlushes); refusal.Code != kafka.ErrNone {
 		return refusal
 	}
 	p.countIn(int64(h.Count), span.Length)
 	Pushes{p}.appendedLocked(span, r.Records)
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
-	result.Waiting = p.parkLocked(span.End, *r)
+	result.Waiting = p.parkLocked(span.End, r)
 	return result
 }
 
-// submitLocked has what was appended made durable. later is AppendRequest.Later.
-func (p *Partition) submitLocked(span log.Span, data []byte, later bool) AppendResult {
+// submitLocked has what was appended made durable.
+func (p *Partition) submitLocked(span log.Span, data []byte, callerFlushes bool) AppendResult {
 	switch {
 	case p.pageCache(p.config.Load()): // as it is under the lock: whoever changes it covers what was before
 		if err := p.log.WriteOut(); err != nil { // the setting may have changed just now, and no journal has it
@@ -234,7 +387,7 @@ func (p *Partition) submitLocked(span log.Span, data []byte, later bool) AppendR
 			return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}
 		}
 		p.storage.Spend(span.Length)
-	case later:
+	case callerFlushes:
 		p.storage.Add(p, p.log, span, data, p.mu.lead.HighWatermark())
 	default:
 		p.storage.Submit(p, p.log, span, data, p.mu.lead.HighWatermark())
@@ -242,44 +395,12 @@ func (p *Partition) submitLocked(span log.Span, data []byte, later bool) AppendR
 	return AppendResult{}
 }
 
-// Admits says how an append that waits for every in-sync replica would be refused
-// now, whatever it is; ErrNone when it would not. The next one may fare otherwise.
-func (p *Partition) Admits() kafka.ErrorCode {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	refusal, ok := p.admitLocked(true, false)
-	if ok {
-		return kafka.ErrNone
+// appendedLocked tells the leader's rules and the followers that the log is longer.
+func (p *Partition) appendedLocked(at time.Time, a *after) {
+	p.applyLocked(p.mu.lead.Appended(p.log.End(), at), a)
+	if p.mu.fetchers.Len() > 0 {
+		a.wake = p.mu.fetchers.TakeAll(a.wake)
 	}
-	return refusal.Code
-}
-
-// admitLocked answers whether an append may happen at all. reserve is AppendRequest.Reserve.
-func (p *Partition) admitLocked(needISR, reserve bool) (AppendResult, bool) {
-	switch err := p.storage.Err(); {
-	case p.mu.role != leads || p.mu.suspended: // first: who may be replaced says nothing, failed or not
-		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
-	case p.mu.failed != nil:
-		return AppendResult{Code: kafka.ErrKafkaStorageError, Message: p.mu.failed.Error()}, false
-	case err != nil:
-		// A partition in page-cache mode submits nothing and hears of no failure.
-		return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}, false
-	case p.log.End() < p.Tier().Evictable: // The store has records at the next offsets; see Tiered.BeginAt.
-		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
-	case needISR && !p.mu.lead.CanAppend():
-		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "fewer in-sync replicas than min.insync.replicas"}, false
-	case p.storage.Full() && (!reserve || !datadir.HasRoomToEnd(p.storage)):
-		// Every client retries this code; Kafka's own answer to a full disk is
-		// to take the directory offline (docs/guide/differences.md).
-		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: "the broker's disk has less free space than its reserve; writes are accepted again when there is more"}, false
-	case !reserve && (diskReserve{p}).refusesPlainLocked(needISR):
-		return AppendResult{Code: kafka.ErrNotEnoughReplicas,
-			Message: "fewer in-sync replicas than min.insync.replicas have disk space; writes are accepted again when there is more"}, false
-	}
-	if group := p.refusesForLocked(); group != "" && !reserve {
-		return AppendResult{Code: kafka.ErrNotEnoughReplicas, Message: groupretention.Refusal(group)}, false
-	}
-	return AppendResult{}, true
 }
 
 func (p *Partition) appendFailedLocked(err error) AppendResult {
@@ -295,12 +416,12 @@ func (p *Partition) appendFailedLocked(err error) AppendResult {
 
 // parkLocked registers the request's waiter unless everything below end is safe
 // already.
-func (p *Partition) parkLocked(end kafka.Offset, r AppendRequest) bool {
+func (p *Partition) parkLocked(end kafka.Offset, r *AppendRequest) bool {
 	if r.Wait == WaitLocal {
 		p.mu.weakEnd = max(p.mu.weakEnd, end)
 	}
 	switch {
-	case r.Waiter == nil || r.Wait == WaitNone || p.planted.AckEarly && !r.Own:
+	case r.Waiter == nil || r.Wait == WaitNone || p.planted.AckEarly && r.Internal == nil:
 		return false
 	case r.Wait == WaitLocal && p.pageCache(p.config.Load()):
 		return false // no flush of its own will ever tell
@@ -334,11 +455,6 @@ func (p *Partition) Outcome(r Receipt, wait Wait) kafka.ErrorCode {
 	return kafka.ErrRequestTimedOut
 }
 
-func (p *Partition) rules(c *config.Topic, now kafka.Timestamp) record.Rules {
-	return record.Rules{MaxBytes: c.MaxMessageBytes, Compacted: c.Compact, LogAppendTime: c.LogAppendTime,
-		Now: now, BeforeMax: c.TimestampBeforeMax, AfterMax: c.TimestampAfterMax}
-}
-
 func (p *Partition) count(acks int16) {
 	switch acks {
 	case 0:
@@ -346,18 +462,6 @@ func (p *Partition) count(acks int16) {
 	case 1:
 		p.weak.one.Add(1)
 	}
-}
-
-// refuse turns a validation error into a result.
-func refuse(err error) AppendResult {
-	var code kafka.ErrorCode
-	if rejection, ok := errors.AsType[*record.Rejection](err); ok {
-		return AppendResult{Code: rejection.Code, Message: rejection.Message, Records: rejection.Records}
-	}
-	if errors.As(err, &code) {
-		return AppendResult{Code: code}
-	}
-	return AppendResult{Code: kafka.ErrUnknownServerError, Message: err.Error()}
 }
 
 // countIn notes what a leader has appended.

@@ -199,6 +199,9 @@ func (p *Partition) readWithCompaction(r ReadRequest) ReadResult {
 		default:
 			result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = state.SupersedeEnd, state.Reaped, state.ReapCount
 		}
+		if r.Replica != kafka.NoBroker && result.Range.Length > 0 {
+			result.Producers = p.log.CompactedChecksums(result.Range.Base, result.Range.End)
+		}
 		return result
 	}
 }
@@ -268,7 +271,7 @@ func (p *Partition) copyStateLocked() compaction.FollowerLog {
 // MustPrepare reports whether Replicate must do blocking disk I/O before it can append these records, because of
 // compaction or because of the records' age.
 func (p *Partition) MustPrepare(r Replicated) bool {
-	if r.hasOldDates(p) {
+	if r.hasOldDates(p) || len(r.Producers) > 0 {
 		return true
 	}
 	if r.Code != kafka.ErrNone || !p.isCompacted(r) {

@@ -44,7 +44,7 @@ func (p *Partition) Describe() Description {
 	case follows:
 		d.Leader = p.mu.following.leader
 	}
-	refusal, _ := p.admitLocked(true, false)
+	refusal := p.checkWritableLocked(false)
 	d.Refused, d.RefusesFor = refusal.Code, p.refusesForLocked()
 	d.Mirror = p.mu.role == leads && p.mu.term.IsMirror
 	d.Waiting, d.Fetches = p.waitingLocked()

@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
+	"holdfast/internal/storage/producer"
 )
 
 // What waits is counted, and what has its answer is not.
@@ -43,7 +44,7 @@ func TestFaults_AckEarlyWaitsForNothing(t *testing.T) {
 // A coordinator learns of a commit only through its waiter, so the planted fault must not drop that waiter.
 func TestFaults_AckEarlyLeavesTheBrokersOwnBatchesWaiting(t *testing.T) {
 	w := newWorld(t, func(_ *config.Topic, o *partition.Options) { o.Faults.AckEarly = true })
-	r := w.Append(partition.AppendRequest{Records: reviewBatch(t, nil), Own: true, Epoch: w.Offsets().Epoch, Asked: -1,
+	r := w.Append(partition.AppendRequest{Records: reviewBatch(t, nil), Internal: &producer.Internal{Epoch: w.Offsets().Epoch}, Asked: -1,
 		Wait: partition.WaitISR, Waiter: purgatory.New(1, func() {})})
 	if r.Code != 0 || !r.Waiting {
 		t.Errorf("the append returned %+v, want it to wait for the high watermark", r)

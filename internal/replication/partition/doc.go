@@ -45,12 +45,11 @@
 //	name.go       the topic's name, which deleting and undeleting change
 //	suspend.go    no writes while cut off from the controller
 //	role.go       leading, following, neither; flush reports; the ISR outwards
-//	append.go     the produce walk
-//	transactions.go  transactional batches, the last stable offset, what is open
+//	append.go     a produced batch: the facts for producer.Decide, and what follows from its decision
+//	transactions.go  verifying transactions, the last stable offset, what is open
 //	markers.go    ending transactions
 //	reserve.go    what may use the reserve of a full follower
 //	resent.go     records that a follower asks for again are verified
-//	duplicates.go  whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	read_tier.go  reads and look-ups of evicted records
 //	replica.go    a follower: what to fetch, what to take over, what to report

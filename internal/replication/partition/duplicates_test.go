@@ -1,11 +1,15 @@
 package partition_test
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"testing"
 	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
@@ -132,7 +136,7 @@ func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
 	}
 }
 
-// A restart forgets the checksums, so the leader has no evidence that the batch is a retry.
+// Below the feature level that stores them, a restart forgets the checksums, so the leader has no evidence that the batch is a retry.
 func TestRepeated_TheFirstCopyAndItsChecksumAreGone(t *testing.T) {
 	c := newCluster(t, "A", 1)
 	a := c.nodes[0]
@@ -254,5 +258,117 @@ func TestRepeated_TheFirstCopyIsDamaged(t *testing.T) {
 	c.must(a.ground.Disk.FlipBit("/data/t-0/00000000000000000000.log", record.HeaderSize+8))
 	for _, who := range []kafka.Principal{"User:app", "User:other", ""} {
 		a.send(sent{who: who, value: "once"}).want(kafka.ErrKafkaStorageError)
+	}
+}
+
+// emptyFirstBatch compacts the log so that only the header of its first batch is left.
+func (n *node) emptyFirstBatch() {
+	c, l := n.c, n.Log()
+	n.dir.AllowReplacing()
+	c.must(l.Roll())
+	cleaning, err := l.BeginCleaning()
+	c.must(err)
+	rng, err := l.Read(0, 1, 1, true)
+	c.must(err)
+	first := make([]byte, rng.Length)
+	c.must(vfs.ReadFull(rng.Source, first, rng.Position))
+	rng.Source.Release()
+	h, err := record.ParseHeader(first)
+	c.must(err)
+	r, err := l.Rewrite(0, l.End())
+	c.must(err)
+	c.must(r.Add(record.AppendEmptied(nil, h)))
+	c.must(cleaning.Replace(r, l.End(), 0))
+}
+
+// restartAtChecksumLevel cuts the power, and starts the node in a cluster whose feature level allows checksums.
+func (n *node) restartAtChecksumLevel() {
+	n.powerCut()
+	n.start()
+	n.dir.AllowChecksums()
+}
+
+// The records of a batch are removed. Its retry must be acknowledged after a power cut, by the leader and by a replica that has
+// copied the log only afterwards. Other records with the same numbers and timestamps must be refused.
+func TestRepeated_TheChecksumOutlivesTheRecords(t *testing.T) {
+	deleteBelow := func(start kafka.Offset) func(*node) {
+		return func(n *node) {
+			n.c.must(n.Log().Roll())
+			n.trim(start)
+		}
+	}
+	for name, remove := range map[string]func(*node){
+		"compacted":                      (*node).emptyFirstBatch,
+		"deleted":                        deleteBelow(1),
+		"deleted with half of the next":  deleteBelow(2),
+		"deleted with all other records": deleteBelow(3),
+		"deleted after a checkpoint": func(n *node) {
+			n.c.must(n.Log().Roll())
+			n.c.must(n.dir.Checkpoint(t.Context()))
+			n.trim(3)
+		},
+	} {
+		for _, logAppendTime := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, "/LogAppendTime=", logAppendTime), func(t *testing.T) {
+				c := newCluster(t, "AB", 1)
+				c.settings.LogAppendTime = logAppendTime
+				a, b := c.nodes[0], c.nodes[1]
+				a.dir.AllowChecksums()
+				c.elect(a, a)
+				a.send(sent{value: "x"})
+				others := record.NewBuilder(record.Options{})
+				others.Append(1000, nil, nil)
+				others.Append(1000, nil, nil)
+				data, err := others.Build(nil)
+				c.must(err)
+				a.Append(partition.AppendRequest{Records: data})
+				a.flush()
+				remove(a)
+				c.clock.Advance(time.Second)
+				for _, leader := range c.nodes {
+					if leader == b {
+						c.catchUp(b) // b has not yet heard of the feature level.
+					}
+					leader.restartAtChecksumLevel()
+					c.elect(leader, leader)
+					leader.send(sent{value: "z"}).want(kafka.ErrUnknownProducerID)
+					if retry := leader.send(sent{value: "x"}); retry.Code != kafka.ErrNone || retry.Receipt.Base != 0 {
+						t.Errorf("%s answers the retry with %+v", leader.name, retry.AppendResult)
+					}
+				}
+			})
+		}
+	}
+}
+
+// The gap of a lost batch is deleted, but the checksum must still not confirm the retry.
+func TestRepeated_TheFirstCopyWasDeclaredLostAndDeleted(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	a.flush()
+	a.Log().NoteGivenUp(log.Losses{{From: 0, To: 1}}, "")
+	a.trim(1)
+	a.send(sent{value: "x"}).want(kafka.ErrUnknownProducerID)
+}
+
+// Until the feature level is finalised, the previous release must be able to read all producer state.
+func TestRepeated_NoChecksumIsStoredBelowItsLevel(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	a.flush()
+	a.emptyFirstBatch()
+	if answer := b.ask().answer; len(answer.Records) == 0 || answer.Producers != nil {
+		t.Errorf("a follower gets %d bytes of records and %d of producer state", len(answer.Records), len(answer.Producers))
+	}
+	window, err := vfs.ReadFile(a.ground.FS, "/data/t-0/00000000000000000001.window", 1<<10)
+	if c.must(err); window[1] != 1 {
+		t.Errorf("the window has version %d", window[1])
+	}
+	if _, err := a.ground.FS.Stat("/data/t-0/holdfast.checksums"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the file of checksums: %v", err)
 	}
 }

@@ -106,7 +106,7 @@ func (p *Partition) producersLocked() *producer.Table {
 
 // appendFaultyLocked appends the way the faults ask for. done is false where the
 // right way is left to take.
-func (p *Partition) appendFaultyLocked(r AppendRequest, h record.Header, now kafka.Timestamp) (result AppendResult, done bool) {
+func (p *Partition) appendFaultyLocked(batch []byte, h record.Header, now kafka.Timestamp) (result AppendResult, done bool) {
 	f := p.faulty
 	f.end = max(f.end, p.log.End())
 	if !f.Plants(f.AckBeforeWrite) {
@@ -117,7 +117,7 @@ func (p *Partition) appendFaultyLocked(r AppendRequest, h record.Header, now kaf
 	h.BaseOffset, h.LeaderEpoch = f.end, p.mu.lead.Epoch()
 	f.end = h.End()
 	f.table.Apply(h, now)
-	f.pending = append(f.pending, aheadBatch{data: bytes.Clone(r.Records), header: h})
+	f.pending = append(f.pending, aheadBatch{data: bytes.Clone(batch), header: h})
 	p.clock.AfterFunc(ackedAhead, p.writeLate)
 	result = AppendResult{AppendTime: kafka.NoTimestamp, LogStart: p.logStart(),
 		Receipt: Receipt{Epoch: h.LeaderEpoch, Base: h.BaseOffset, End: h.End()}}

@@ -29,11 +29,14 @@ func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) MarkerResult {
 	if !t.leadsLocked() {
 		return MarkerResult{Code: kafka.ErrNotLeaderOrFollower}
 	}
-	if refusal, admitted := p.admitNonMirrorLocked(&a); !admitted {
-		return MarkerResult{Code: refusal.Code}
+	if p.mu.term.IsMirror {
+		return MarkerResult{Code: kafka.ErrPolicyViolation}
+	}
+	if failed := p.padPromotedLocked(&a); failed.Code != kafka.ErrNone {
+		return MarkerResult{Code: failed.Code}
 	}
 	term, table := t.termLocked()
-	d := term.Decide(table, m, p.log.End())
+	d := term.DecideMarker(table, m, p.log.End())
 	switch {
 	case d.Code != kafka.ErrNone:
 		return MarkerResult{Code: d.Code}
@@ -42,7 +45,7 @@ func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) MarkerResult {
 	case p.mu.failed != nil:
 		return MarkerResult{Code: kafka.ErrKafkaStorageError}
 	}
-	waiting := p.parkLocked(d.Await, AppendRequest{Wait: WaitISR, Waiter: w})
+	waiting := p.parkLocked(d.Await, &AppendRequest{Wait: WaitISR, Waiter: w})
 	return MarkerResult{Receipt: Receipt{Epoch: p.mu.epoch, Base: d.Await, End: d.Await}, Waiting: waiting}
 }
 
@@ -65,11 +68,11 @@ func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bo
 
 func (t Transactions) writeLocked(m producer.Marker, w *purgatory.Waiter, a *after) MarkerResult {
 	p := t.p
-	if refusal, ok := p.admitLocked(true, !p.planted.Plants(p.planted.MarkersNeedSpace)); !ok {
+	if refusal := p.checkWritableLocked(!p.planted.Plants(p.planted.MarkersNeedSpace)); refusal.Code != kafka.ErrNone {
 		return MarkerResult{Code: refusal.Code}
 	}
 	at, marker := p.clock.Now(), record.EndTxn{Commit: m.Commit, CoordinatorEpoch: m.CoordinatorEpoch}
-	r := AppendRequest{Later: true, Wait: WaitISR, Waiter: w}
+	r := AppendRequest{CallerFlushes: true, Wait: WaitISR, Waiter: w}
 	r.Records = record.AppendEndTxn(nil, m.Producer, m.MarkerEpoch, p.outward.rulesTime(at), marker)
 	h, err := record.ParseHeader(r.Records)
 	invariant.Check(err == nil, "the header of a marker: %v", err)

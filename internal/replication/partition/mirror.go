@@ -22,13 +22,6 @@ type Mirror struct {
 // does not allocate.
 func (p *Partition) Mirror(epoch kafka.LeaderEpoch) Mirror { return Mirror{p, epoch} }
 
-// MirrorRefusal is the error message for a client that tries to change the records of a mirror topic.
-const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote. " +
-	"If it is being restored, holdfast archive status shows how far that has come"
-
-var closedRefusal = AppendResult{Code: kafka.ErrPolicyViolation,
-	Message: "the topic is closed here by holdfast mirror move-back; write to the old cluster when that has ended"}
-
 func (m Mirror) leadsLocked() bool {
 	p := m.p
 	return p.mu.role == leads && p.mu.epoch == m.epoch && p.mu.term.IsMirror && !p.Name().IsDeleted()
@@ -52,8 +45,7 @@ func (m Mirror) admitLocked() AppendResult {
 	if !m.leadsLocked() {
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
 	}
-	refusal, _ := m.p.admitLocked(true, false)
-	return refusal
+	return m.p.checkWritableLocked(false)
 }
 
 // Append writes verified, contiguous source batches at the log end and stamps them with the local leader epoch.
@@ -80,7 +72,7 @@ func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Wai
 	p.appendedLocked(at, &a)
 	if result.Code == kafka.ErrNone {
 		result.Receipt = Receipt{Epoch: m.epoch, Base: base, End: p.log.End()}
-		result.Waiting = p.parkLocked(p.log.End(), AppendRequest{Wait: WaitISR, Waiter: w})
+		result.Waiting = p.parkLocked(p.log.End(), &AppendRequest{Wait: WaitISR, Waiter: w})
 	}
 	return result
 }
@@ -140,28 +132,21 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 	return code
 }
 
-// admitNonMirrorLocked reports whether producers and coordinators may append, which they may not while the topic is
-// a mirror. After a promotion, it first pads the log with filler batches up to the first offset that producers may
-// use.
-func (p *Partition) admitNonMirrorLocked(a *after) (AppendResult, bool) {
-	if p.mu.term.IsMirror && p.mu.suspended { // This replica may have missed the promotion, so return a retriable error.
-		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
-	}
-	if p.mu.term.IsMirror {
-		return AppendResult{Code: kafka.ErrPolicyViolation, Message: MirrorRefusal}, false
-	}
-	if p.mu.role != leads || p.mu.failed != nil || p.log.End() >= p.mu.term.FirstOwn {
-		return AppendResult{}, true
+// padPromotedLocked pads the log of a promoted mirror with filler batches, up to the first offset that producers and
+// coordinators may use. The result has an error code if that fails.
+func (p *Partition) padPromotedLocked(a *after) AppendResult {
+	if t := p.mu.term; t.IsMirror || p.mu.role != leads || p.mu.failed != nil || p.log.End() >= t.FirstOwn {
+		return AppendResult{}
 	}
 	at := p.clock.Now()
 	defer p.appendedLocked(at, a)
 	for end := p.log.End(); end < p.mu.term.FirstOwn; end = p.log.End() {
 		filler, h := record.Filler(nil, end, p.mu.term.FirstOwn)
 		if refusal := p.storeCopyLocked(filler, []record.Header{h}, p.outward.appendTime(at)); refusal.Code != kafka.ErrNone {
-			return refusal, false
+			return refusal
 		}
 	}
-	return AppendResult{}, true
+	return AppendResult{}
 }
 
 // IsMirror reports whether this replica leads a partition of a read-only mirror topic.

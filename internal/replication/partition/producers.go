@@ -2,26 +2,8 @@ package partition
 
 import (
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/producer"
 )
-
-// checkSequence is the table's Check, with what the batch's connection knows. Producers below old are
-// older than the topic, and below compacted batches may be gone.
-func checkSequence(t *producer.Table, h record.Header, r *AppendRequest, old kafka.ProducerID, compacted kafka.Offset) (
-	producer.Verdict, error) {
-	switch {
-	case r.Behind && h.BaseSequence != 0 && !t.Knows(h.ProducerID):
-		return producer.Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	case !r.First:
-		return t.Check(h, 0)
-	}
-	verdict, err := t.Check(h, old)
-	if err == kafka.ErrOutOfOrderSequenceNumber && t.MayHaveMissed(h, compacted) {
-		return verdict, nil
-	}
-	return verdict, err
-}
 
 // Producers lists the producers with an id that the partition remembers, by id.
 // A follower answers too, as far as it has copied, but not while its log is being cut outside the lock.

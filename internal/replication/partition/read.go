@@ -81,7 +81,8 @@ type ReadResult struct {
 	Blind isr.BlindSpot
 	// LacksUpTo is for who mends, and gets no records: the next offset that this replica may have.
 	LacksUpTo kafka.Offset
-	// Producers is for a follower that has to begin anew: the encoded producer state below the local log start.
+	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
+	// state below the local log start. With records, it has the original checksums of compacted batches.
 	Producers []byte
 	// Told is for followers, and for who mends.
 	Told     compaction.PeerState

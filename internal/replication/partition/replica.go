@@ -222,6 +222,11 @@ func (p *Partition) replicate(r Replicated, a *after) error {
 			return err
 		}
 	}
+	if len(r.Producers) > 0 {
+		if err := p.log.InheritChecksums(r.Producers); err != nil {
+			return err
+		}
+	}
 	p.mu.Lock()
 	p.noteHorizonLocked(r.Told)
 	err := p.takeOverLocked(r, a)
@@ -471,6 +476,9 @@ func (p *Partition) beginAtBatch(batch []byte) error {
 	h, err := record.ParseHeader(batch)
 	if err == nil {
 		err = record.Verify(batch)
+	}
+	if err == nil { // The log keeps the producer state that it has inherited.
+		err = p.log.InheritProducers(p.log.ProducersBelow(h.BaseOffset), h.BaseOffset)
 	}
 	if err != nil {
 		return p.unfit(p.log.End(), err)

@@ -60,13 +60,6 @@ func (x diskReserve) isNeededLocked() bool {
 	return withRoom < p.mu.term.MinISR && slices.ContainsFunc(p.mu.term.Replicas, isFull)
 }
 
-// refusesPlainLocked reports whether the leader must reject ordinary records to protect a full follower's disk
-// reserve. Writes that do not wait for the ISR are rejected only if the partition has had transactions, where they
-// could delay a marker.
-func (x diskReserve) refusesPlainLocked(needISR bool) bool {
-	return x.isNeededLocked() && (needISR || x.p.log.Producers().HadTransactions())
-}
-
 // keepReserveLocked computes ReadResult.KeepReserve, which forbids a full follower to use its disk reserve. The
 // flag is set while the leader accepts ordinary records, or if the follower lacks committed records, because the
 // amount to copy is then unbounded.

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/journal"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/producer"
 )
 
 // lazy is a storage that never flushes.
@@ -69,11 +70,11 @@ func reviewBatch(t *testing.T, producer *record.Producer) []byte {
 func TestReview_OwnRecordsOfAnEpochThatHasEnded(t *testing.T) {
 	p := reviewPartition(t, false)
 	p.Lead(partition.Leadership{Epoch: 3, ISR: []kafka.BrokerID{1}, MinISR: 1})
-	own := partition.AppendRequest{Records: reviewBatch(t, nil), Own: true, Epoch: 1, Asked: -1, Wait: partition.WaitISR}
+	own := partition.AppendRequest{Records: reviewBatch(t, nil), Internal: &producer.Internal{Epoch: 1}, Asked: -1, Wait: partition.WaitISR}
 	if r := p.Append(own); r.Code != kafka.ErrNotLeaderOrFollower || p.Offsets().LogEnd != 0 {
 		t.Errorf("%+v, the log ends at %d", r, p.Offsets().LogEnd)
 	}
-	own.Epoch = 3
+	own.Internal.Epoch = 3
 	if r := p.Append(own); r.Code != kafka.ErrNone {
 		t.Errorf("%+v", r)
 	}

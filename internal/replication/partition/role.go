@@ -188,7 +188,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion,
 		Unreached: t.Unreached})
 	p.watchTimeLocked(a)
-	p.admitNonMirrorLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
+	p.padPromotedLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
 }
 
 // assignLocked notes in the log that the epoch begins at its end (KIP-101), where

@@ -3,9 +3,7 @@ package partition
 import (
 	"errors"
 
-	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
 )
@@ -60,65 +58,18 @@ func (t Transactions) Admit(claim producer.Verification, id kafka.ProducerID, ep
 		return kafka.ErrNotLeaderOrFollower
 	}
 	term, table := t.termLocked()
-	return term.Admit(table, claim, id, epoch)
+	d := term.Admit(table, claim, id, epoch)
+	if d.IsOvertaken {
+		term.MarkOvertaken(table, id)
+	}
+	return d.Code
 }
 
 // Admits is like Partition.Admits, for transaction writes that may use the reserved disk space.
 func (t Transactions) Admits() kafka.ErrorCode {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
-	refusal, _ := t.p.admitLocked(true, true)
-	return refusal.Code
-}
-
-// appendLocked validates and appends a transactional batch. r.Claim must be set.
-func (t Transactions) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
-	if !h.Attributes.Transactional() {
-		return AppendResult{Code: kafka.ErrInvalidRecord, Message: "the batch is not transactional"}
-	}
-	term, table := t.termLocked()
-	if !r.Own {
-		if code := term.Admit(table, *r.Claim, h.ProducerID, h.ProducerEpoch); code != kafka.ErrNone {
-			return AppendResult{Code: code, Message: whyNotAdmitted[code]}
-		}
-		verdict, err := t.checkSequenceLocked(h, &r)
-		if err != nil {
-			return refuse(err)
-		}
-		if verdict.Duplicate {
-			return t.p.duplicateLocked(r, c, h, verdict)
-		}
-	}
-	result := t.p.storeLocked(&r, h, sums, now)
-	if result.Code == kafka.ErrNone {
-		term.Joined(table, *r.Claim)
-	}
-	return result
-}
-
-var whyNotAdmitted = map[kafka.ErrorCode]string{
-	kafka.ErrInvalidProducerEpoch: "the transaction was aborted, or a newer producer uses the transactional id",
-	kafka.ErrInvalidTxnState:      "the transaction has ended in this partition",
-	kafka.ErrConcurrentTransactions: "the partition has a new leader epoch, or a transaction of this producer is in doubt; " +
-		"if this lasts, see holdfast cluster health",
-}
-
-// checkSequenceLocked validates the sequence numbers of a transactional batch, as checkSequence does for other
-// batches.
-func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (producer.Verdict, error) {
-	term, table := t.termLocked()
-	switch {
-	case r.Behind && h.BaseSequence != 0 && !table.Knows(h.ProducerID):
-		return producer.Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	case !r.First || r.Claim.Txn.Version >= 2:
-		return term.Check(table, *r.Claim, h, 0)
-	}
-	verdict, err := term.Check(table, *r.Claim, h, t.p.oldProducers)
-	if errors.Is(err, kafka.ErrOutOfOrderSequenceNumber) &&
-		(table.MayHaveMissed(h, t.p.log.CompactionState().SupersedeEnd) || table.HasOnlyMarkers(h, t.p.oldProducers)) {
-		return verdict, nil
-	}
-	return verdict, err
+	return t.p.checkWritableLocked(true).Code
 }
 
 // lastStableLocked returns the last stable offset (LSO), at which read_committed consumers stop.

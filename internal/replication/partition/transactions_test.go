@@ -207,7 +207,7 @@ func TestTransaction_TheBrokersOwnBatchesHaveNoSequences(t *testing.T) {
 	c, a, _ := openTxn(t, partition.Faults{})
 	for want := range kafka.Offset(2) {
 		r := a.request(a.claim(txnOf(1)), 0, "in")
-		r.Own, r.Epoch = true, c.epoch
+		r.Internal = &producer.Internal{Epoch: c.epoch}
 		if w := a.offer(r); w.Code != kafka.ErrNone || w.Receipt.Base != 3+want {
 			t.Errorf("batch %d: %+v", want, w.AppendResult)
 		}
@@ -323,10 +323,10 @@ func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
 	c.catchUp(b)
 	c.elect(b, b)
 	next := b.request(b.claim(txnOf(2)), 1, "two")
-	b.offer(next).want(kafka.ErrOutOfOrderSequenceNumber) // an earlier batch may be in flight
-	next.First = true
+	next.Earlier.Unanswered = producer.SomeUnanswered
+	b.offer(next).want(kafka.ErrNotLeaderOrFollower)
+	next.Earlier = producer.Earlier{}
 	b.offer(next).want(waits)
 	gap := b.request(b.claim(txnOf(2)), 3, "four")
-	gap.First = true
 	b.offer(gap).want(kafka.ErrOutOfOrderSequenceNumber)
 }

@@ -128,7 +128,9 @@ func (w *txnChaos) write(p *txnProducer) {
 		}
 	}
 	r := w.leader.request(w.leader.claim(p.txn), sequence, "in")
-	r.First, r.Own, r.Epoch = true, l.producer == ownProducer && !w.ownLikeClients, w.epoch
+	if l.producer == ownProducer && !w.ownLikeClients {
+		r.Internal = &producer.Internal{Epoch: w.epoch}
+	}
 	w.stored(w.leader.offer(r), l)
 }
 

@@ -17,10 +17,10 @@ package api
 //     there is space.
 //   - A batch without idempotence waits up to 2 s for enough replicas or disk
 //     space, and its connection waits with it. Then it is refused, and later ones
-//     are refused at once for a while (patience.go).
+//     are refused at once for a while (produce_batch.go).
 //   - When a batch of an idempotent producer is refused for now, the ones behind it
 //     on the same connection get the same error until it is sent again or a new
-//     epoch begins (in_order.go).
+//     epoch begins (producer.Decide).
 //   - When the leader's disk hangs, a client that has only one request under way is
 //     answered when the disk continues, not after its timeout.
 //   - A transactional batch in a request without a transactional id is refused with
@@ -58,9 +58,9 @@ type producing struct {
 	signer   dropTracker
 	owner    producer.Owner // see Access.Mode
 	claims   *txnBatches    // of a request with a transactional id, until its batches are appended
-	// later: one flush round begins when everything is appended. A long request does not
+	// flushesOnce: one flush round begins when everything is appended. A long request does not
 	// wait for that.
-	later bool
+	flushesOnce bool
 }
 
 // parkedAppend ties a place in the response to the append that it waits for.
@@ -168,7 +168,7 @@ const appendsPerWorker = 64
 // connection has to be closed: acks=0 leaves no other way to say no.
 func (p *producing) appendAll(q *wire.ProduceRequest) (closeConn bool) {
 	p.request.Conn.inOrder.requests.Add(1)
-	closeConn = p.appendShares(q)
+	closeConn = p.produceInShares(q)
 	p.signer.noteAll(q, func(i, j int) kafka.ErrorCode { return kafka.ErrorCode(p.response.Topics[i].Partitions[j].ErrorCode) })
 	p.claims = nil
 	if q.Acks != 0 {
@@ -177,8 +177,8 @@ func (p *producing) appendAll(q *wire.ProduceRequest) (closeConn bool) {
 	return closeConn
 }
 
-// appendShares gives a long request to several goroutines.
-func (p *producing) appendShares(q *wire.ProduceRequest) (closeConn bool) {
+// produceInShares gives a long request to several goroutines.
+func (p *producing) produceInShares(q *wire.ProduceRequest) (closeConn bool) {
 	n := countPartitions(q)
 	p.response.Topics = make([]wire.ProduceResponseTopic, len(q.Topics))
 	for i := range q.Topics {
@@ -186,28 +186,28 @@ func (p *producing) appendShares(q *wire.ProduceRequest) (closeConn bool) {
 		out.Topic, out.TopicID = t.Topic, t.TopicID
 		out.Partitions = make([]wire.ProduceResponseTopicPartition, len(t.Partitions))
 	}
-	p.later = n < appendsPerWorker
+	p.flushesOnce = n < appendsPerWorker
 	workers := min(runtime.GOMAXPROCS(0), n/appendsPerWorker)
 	if workers < 2 {
-		return p.appendShare(q, 0, n).joins(p)
+		return p.produceShare(q, 0, n).joins(p)
 	}
-	shares := make([]appendShare, workers)
-	sideBySide(workers, func(w int) { shares[w] = p.appendShare(q, w*n/workers, (w+1)*n/workers) })
+	shares := make([]shareResult, workers)
+	sideBySide(workers, func(w int) { shares[w] = p.produceShare(q, w*n/workers, (w+1)*n/workers) })
 	for w := range shares {
 		closeConn = shares[w].joins(p) || closeConn
 	}
 	return closeConn
 }
 
-// appendShare is what came of a part of the request.
-type appendShare struct {
+// shareResult is what came of a part of the request.
+type shareResult struct {
 	parked    []parkedAppend
 	atLeast   time.Duration // what the rules of the topics add to the client's patience
 	closeConn bool
 }
 
 // joins adds the share to the request, and reports closeConn.
-func (s appendShare) joins(p *producing) bool {
+func (s shareResult) joins(p *producing) bool {
 	if p.parked == nil {
 		p.parked = s.parked
 	} else {
@@ -219,15 +219,15 @@ func (s appendShare) joins(p *producing) bool {
 	return s.closeConn
 }
 
-// appendShare appends the batches [from, to) of the request, counted over all of
+// produceShare handles the batches [from, to) of the request, counted over all of
 // its topics. Shares of one request do not touch each other.
-func (p *producing) appendShare(q *wire.ProduceRequest, from, to int) appendShare {
-	var s appendShare
+func (p *producing) produceShare(q *wire.ProduceRequest, from, to int) shareResult {
+	var s shareResult
 	first := 0 // of the topic
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		for j := max(0, from-first); j < min(len(t.Partitions), to-first); j++ {
-			result, waits := p.appendOne(q.Acks, t, &t.Partitions[j])
+			result, waits := p.produceBatch(q.Acks, t, &t.Partitions[j])
 			if p.waiter != nil && !waits.waiting {
 				p.waiter.Arrive()
 			}
@@ -255,92 +255,6 @@ func refusedForGood(code kafka.ErrorCode) bool {
 		return true
 	}
 	return !code.Retriable()
-}
-
-type appendWait struct {
-	parkedAppend
-	waiting   bool
-	atLeast   time.Duration // see ackRule
-	closeConn bool
-}
-
-// appendOne appends one batch, and remembers whether it has to come again.
-func (p *producing) appendOne(acks int16, t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (wire.ProduceResponseTopicPartition, appendWait) {
-	out, wait := p.appendNext(acks, t, in)
-	order := &p.request.Conn.inOrder
-	if code := kafka.ErrorCode(out.ErrorCode); producer.IsSentAgain(code) {
-		wait.closeConn = !order.note(&p.a.refusals, p.placeOf(t, in.Partition), originOf(in.Records), code)
-	} else if code == kafka.ErrNone && order.some.Load() {
-		order.took(p.placeOf(t, in.Partition), wait.origin)
-	}
-	return out, wait
-}
-
-func (p *producing) appendNext(acks int16, t *wire.ProduceRequestTopic, in *wire.ProduceRequestTopicPartition) (wire.ProduceResponseTopicPartition, appendWait) {
-	var out wire.ProduceResponseTopicPartition
-	out.Default()
-	out.Partition, out.BaseOffset = in.Partition, -1
-	part, claim, code := p.partitionOfBatch(t, in)
-	if code != kafka.ErrNone {
-		p.complain(t, claim != nil, code, "")
-		out.ErrorCode = int16(code)
-		return out, appendWait{}
-	}
-	rule := acksPolicy(part.Config().AcksPolicy, acks)
-	if claim != nil && !rule.refuse && rule.wait != partition.WaitISR {
-		rule = acksRule{wait: partition.WaitISR, atLeast: acksUpgradeMin} // its client commits on the strength of the answer
-	}
-	if rule.refuse {
-		p.a.complain(&p.request, kafka.ErrInvalidRequiredAcks, part.Topic(), "acks.policy=reject allows only acks=all")
-		out.ErrorCode = int16(kafka.ErrInvalidRequiredAcks)
-		return out, appendWait{}
-	}
-	if acks != -1 {
-		p.a.noteWeakAcks(&p.request, part.Topic(), acks, rule.warn)
-	}
-	request := partition.AppendRequest{Records: in.Records, Asked: acks, Later: p.later, Owner: p.owner, Claim: claim,
-		Wait: rule.wait, Waiter: p.waiter, StoreDeadline: p.patienceEnd()}
-	if order := &p.request.Conn.inOrder; order.some.Load() {
-		earlier := order.check(p.placeOf(t, in.Partition), originOf(in.Records))
-		// The earlier batch may be a retry that could not be compared. The partition remembers only a producer's last few
-		// batches, so it would forget the original if it accepted more.
-		if earlier == kafka.ErrKafkaStorageError {
-			out.ErrorCode = int16(earlier)
-			return out, appendWait{atLeast: rule.atLeast}
-		}
-		// The earlier batch will come again in a new epoch, and must not end up behind this one.
-		if earlier == kafka.ErrUnknownProducerID {
-			out.ErrorCode, out.LogStartOffset = int16(earlier), int64(part.Offsets().LogStart)
-			return out, appendWait{atLeast: rule.atLeast}
-		}
-		request.Behind = earlier != kafka.ErrNone
-	}
-	res := p.appendPatiently(part, request)
-	if res.Code == kafka.ErrOutOfOrderSequenceNumber {
-		if code := p.mustWait(t, part, in); code != kafka.ErrNone {
-			out.ErrorCode = int16(code)
-			return out, appendWait{atLeast: rule.atLeast}
-		}
-		request.First, request.Behind = true, false
-		res = part.Append(request)
-	}
-	if claim != nil {
-		res.Code = transactionalCode(res.Code, p.request.Header.Version)
-	}
-	if res.Code != kafka.ErrNone {
-		p.complain(t, claim != nil, res.Code, res.Message)
-		out.ErrorCode = int16(res.Code)
-		if res.Message != "" {
-			out.ErrorMessage = &res.Message
-		}
-		out.ErrorRecords = errorRecords(res.Records)
-		if res.Code == kafka.ErrUnknownProducerID {
-			out.LogStartOffset = int64(res.LogStart)
-		}
-		return out, appendWait{atLeast: rule.atLeast}
-	}
-	out.BaseOffset, out.LogAppendTime, out.LogStartOffset = int64(res.Receipt.Base), int64(res.AppendTime), int64(res.LogStart)
-	return out, appendWait{waiting: res.Waiting, atLeast: rule.atLeast, parkedAppend: parkedAppend{partition: part, origin: res.Origin, receipt: res.Receipt, wait: rule.wait}}
 }
 
 // complain says in the log why a batch was refused. why is empty unless its partition gave a reason.

@@ -74,7 +74,7 @@ type Conn struct {
 	// Throttle says for how long nothing more is to be read from the client.
 	Throttle quotasvc.Client
 
-	// impatient has the partitions that a write has waited for in vain, see patience.go.
+	// impatient has the partitions that a write has waited for in vain, see produce_batch.go.
 	impatient sync.Map
 	// vain is when the last such wait ended; nil: there was none.
 	vain atomic.Pointer[time.Time]

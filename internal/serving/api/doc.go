@@ -51,7 +51,7 @@
 //	console_tokens.go the tokens of the console's single sign-on
 //	console_users.go  users of the console: their passwords and connections
 //	admin_auth.go     who may read what the admin listener shows
-//	patience.go       writes that wait until their partition takes them
+//	produce_batch.go  one batch of a produce request: the facts for producer.Decide, and the response
 //	throttle.go       what requests cost of their clients' quotas
 //	complaints.go     what clients were refused for, in the log
 //	in_order.go       batches of idempotent producers that were refused for now

@@ -54,23 +54,13 @@ func (p *producing) placeOf(t *wire.ProduceRequestTopic, partition int32) produc
 	return at
 }
 
-// mustWait returns the code for a batch that is out of order only because one before it has
-// to come again, or has no answer yet.
-func (p *producing) mustWait(t *wire.ProduceRequestTopic, part *partition.Partition, in *wire.ProduceRequestTopicPartition) kafka.ErrorCode {
-	from, order := originOf(in.Records), &p.request.Conn.inOrder
-	if order.isUnderWay(from.ID, part) {
-		return kafka.ErrNotLeaderOrFollower // its log may be gone
-	}
-	return order.check(p.placeOf(t, in.Partition), from)
-}
-
 // placeAt is placeOf for a batch that waits.
 func (p *producing) placeAt(w parkedAppend) producer.Place {
 	t := &p.response.Topics[w.topic]
 	return p.placeOf(&wire.ProduceRequestTopic{Topic: t.Topic, TopicID: t.TopicID}, t.Partitions[w.index].Partition)
 }
 
-// check says how a batch that is out of order has to be refused because one before it was.
+// check returns producer.Earlier.Refused for a batch.
 func (o *inOrder) check(at producer.Place, from producer.Origin) kafka.ErrorCode {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -131,11 +131,12 @@ type Dir struct {
 
 	// whole is the file system, for checkpoints and for the bulk lane: each hears of every
 	// error. nil: it cannot be synced at once.
-	whole, bulkWhole vfs.Whole
-	failed           atomic.Pointer[stopped]
-	mayReplace       atomic.Bool // see AllowReplacing
-	hurry            atomic.Bool // the ring fills: checkpoints do not pause
-	stuck            atomic.Bool // a round waits for room in the ring
+	whole, bulkWhole  vfs.Whole
+	failed            atomic.Pointer[stopped]
+	mayReplace        atomic.Bool // see AllowReplacing
+	mayStoreChecksums atomic.Bool // see AllowChecksums
+	hurry             atomic.Bool // the ring fills: checkpoints do not pause
+	stuck             atomic.Bool // a round waits for room in the ring
 
 	// Signals of capacity 1.
 	kick chan struct{} // the group is not empty
@@ -268,6 +269,7 @@ func Open(o Options) (*Dir, error) {
 		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)
 	d.forLogs.Appended, d.forLogs.Buffers = d.Appended, &log.WriteBuffers{}
+	d.forLogs.MayStoreChecksums = d.mayStoreChecksums.Load
 	d.filled = signal()
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)

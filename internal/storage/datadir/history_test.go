@@ -11,7 +11,7 @@ import (
 // Producer state must be stored before retention removes the segments that it came from, even after a crash between
 // the roll and the checkpoint.
 func TestCrashDoesNotCostTheProducersOfClosedSegments(t *testing.T) {
-	var answers [2]error
+	var answers [2]kafka.ErrorCode
 	for i := range answers {
 		f := newFixture(t)
 		l := f.logs[0]
@@ -38,9 +38,9 @@ func TestCrashDoesNotCostTheProducersOfClosedSegments(t *testing.T) {
 		f.must(f.d.Close())
 		f.open()
 		h.ProducerID, h.ProducerEpoch, h.BaseSequence = 77, 0, 5
-		_, answers[i] = f.logs[0].Producers().Check(h, 0)
+		_, answers[i] = f.logs[0].Producers().Check(h)
 	}
-	if (answers[0] == nil) != (answers[1] == nil) {
+	if (answers[0] == kafka.ErrNone) != (answers[1] == kafka.ErrNone) {
 		t.Errorf("a new producer at sequence 5 gets %v, and after a crash %v", answers[0], answers[1])
 	}
 }

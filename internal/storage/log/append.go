@@ -245,6 +245,7 @@ func (l *Log) noteLocked(s *Segment, at int64, data []byte, headers []record.Hea
 		l.mu.size += int64(h.Size())
 	}
 	l.mu.end = s.end
+	l.adoptChecksumsLocked()
 	l.countProducersLocked()
 	l.changedLocked()
 	l.mu.sinceWindow += s.size - from

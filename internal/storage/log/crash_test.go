@@ -380,8 +380,8 @@ func (w *world) compareProducer() error {
 		if b.base < w.l.Start() {
 			return nil // a table need not remember what was deleted
 		}
-		v, err := w.l.Producers().Check(h, 0)
-		if err != nil || !v.Duplicate || v.Base != b.base {
+		v, err := w.l.Producers().Check(h)
+		if err != kafka.ErrNone || !v.Exists || v.Base != b.base {
 			return fmt.Errorf("repetition of the batch at %d, %d before the last: %+v, %v", b.base, seen-1, v, err)
 		}
 	}

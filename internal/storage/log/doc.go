@@ -136,6 +136,7 @@
 //	together.go    the checkpoint of many logs under one sync
 //	shed.go       the memory of the producer table, and forgetting producers for it
 //	window.go      producer tables on disk
+//	checksums.go   the original checksums of compacted batches, for comparing retries
 //	producers.go   making the producer table anew from headers
 //	transactions.go  the last stable offset, and the aborted transactions of what was read
 //	txnindex.go    the transaction index of a segment: loading, rebuilding, cutting

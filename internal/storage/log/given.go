@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logfile"
 )
@@ -31,6 +32,13 @@ func (l *Log) GivenUp() []GivenUp {
 		list[i] = d.Parse()
 	}
 	return list
+}
+
+// HasGivenUp reports whether GivenUp includes any of the offsets [from, to).
+func (l *Log) HasGivenUp(from, to kafka.Offset) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.mu.given, func(w logfile.Waiver) bool { return w.From < to && from < w.To })
 }
 
 // NoteGivenUp keeps what an operator has decided, for which small gaps have no room. It is on

@@ -66,7 +66,7 @@ func TestGolden_V1OpensInEveryLaterVersion(t *testing.T) {
 		t.Errorf("[%d, %d): other bytes", start, l.End())
 	}
 	last := headerOf(want[58])
-	if v, err := l.Producers().Check(last, 0); err != nil || !v.Duplicate || v.Base != last.BaseOffset {
+	if v, err := l.Producers().Check(last); err != kafka.ErrNone || !v.Exists || v.Base != last.BaseOffset {
 		t.Errorf("repetition: %+v, %v", v, err)
 	}
 	if epoch, end := l.EpochEnd(1); epoch != 1 || end != headerOf(want[50]).BaseOffset {

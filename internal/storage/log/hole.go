@@ -67,6 +67,7 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 		if err := r.catchUp(); err != nil {
 			return false, err
 		}
+		l.restoreChecksums(table)
 		writer.Lock()
 		l.mu.Lock()
 		if done = r.through == l.mu.end; done {

@@ -85,6 +85,9 @@ type Options struct {
 	// MayReplace tells whether closed segments may be replaced. Programs that know no manifest
 	// cannot open the log afterwards. nil: they may not.
 	MayReplace func() bool
+	// MayStoreChecksums reports whether the producer state on disk may include the checksums of batches, which older programs
+	// cannot read. If it is nil, it may not.
+	MayStoreChecksums func() bool
 	// Changed, when set, is told that the next checkpoint has something to do, once until that
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
@@ -158,16 +161,19 @@ type Log struct {
 	cache       *Cache
 	kept        *KeptHistory
 	allAppended func() int64
-	pieces      *atomic.Int64
-	told        func(*Log) // Options.Changed
-	erased      func()     // see Options
-	believed    func(journal.Key) kafka.Offset
-	clock       clock.Clock
-	opened      time.Time
-	stamp       func(time.Time) kafka.Timestamp
-	dir         string
-	key         journal.Key
-	topic       string
+
+	mayStoreChecksums func() bool // see Options
+
+	pieces   *atomic.Int64
+	told     func(*Log) // Options.Changed
+	erased   func()     // see Options
+	believed func(journal.Key) kafka.Offset
+	clock    clock.Clock
+	opened   time.Time
+	stamp    func(time.Time) kafka.Timestamp
+	dir      string
+	key      journal.Key
+	topic    string
 
 	producerBytes *atomic.Int64 // see Options
 
@@ -213,6 +219,8 @@ type Log struct {
 		dropped   int
 		windows   []encodedWindow // encoded and not written yet
 		inherited *producer.Table // see InheritProducers
+		// inheritedChecksums are those of InheritChecksums, until their batches are appended.
+		inheritedChecksums *producer.Table
 		// sinceWindow counts the bytes appended since the table was last encoded.
 		sinceWindow int64
 		recent      recentBatches
@@ -231,7 +239,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, buffers: o.Buffers, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
-	l.stamp, l.kept, l.allAppended = o.Stamp, o.Kept, o.Appended
+	l.stamp, l.kept, l.allAppended, l.mayStoreChecksums = o.Stamp, o.Kept, o.Appended, o.MayStoreChecksums
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
 	}

@@ -39,6 +39,7 @@ func (l *Log) replay(table *producer.Table) error {
 	if err := r.catchUp(); err != nil {
 		return err
 	}
+	l.restoreChecksums(table)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.transactions.installLocked(table, r.hole)
@@ -195,7 +196,10 @@ func (t *tableRebuild) isPlausible(w *logfile.Walk, h *record.Header) bool {
 // removeTables deletes the stored producer tables for offsets above `end`.
 func (l *Log) removeTables(end kafka.Offset) error {
 	within := func(list []kafka.Offset, i int) bool { return list[i] <= end }
-	var err error
+	err := l.forgetChecksumsAbove(end)
+	if err != nil {
+		return err
+	}
 	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, within); err != nil {
 		return err
 	}

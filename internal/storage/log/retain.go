@@ -168,6 +168,9 @@ func (l *Log) dropPrefix(allowed permit.Permit, n int, now kafka.Timestamp) erro
 // storeStart is the first half of dropPrefix. After an error the log is as it was.
 func (l *Log) storeStart(allowed permit.Permit) error {
 	if start := max(l.Start(), allowed.To); start > l.disk.bounds.Start {
+		if err := l.syncWindowFor(start); err != nil {
+			return err
+		}
 		if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
 			return l.broken(err)
 		}
@@ -224,6 +227,9 @@ func (l *Log) SetStart(to kafka.Offset) error {
 		return fmt.Errorf("set start of log %s to %d, which ends at %d: %w", l.dir, to, end, ErrOffsetOutOfRange)
 	}
 	if _, err := l.grant(permit.StartRaised, start, to); err != nil {
+		return err
+	}
+	if err := l.syncWindowFor(to); err != nil {
 		return err
 	}
 	if err := l.storeBounds(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}); err != nil {

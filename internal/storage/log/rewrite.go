@@ -284,6 +284,18 @@ func (r *Rewrite) Replace() error {
 	})
 }
 
+// prepareSwap calls `prepare`, and then stores the checksums that the swap may change.
+func (r *Rewrite) prepareSwap(prepare func() error) error {
+	err := prepare()
+	if err == nil && r.l.StoresChecksums() {
+		err = r.l.storeChecksums(max(r.to, r.l.compactedEnd()))
+	}
+	if err != nil && !errors.Is(err, ErrChanged) {
+		return r.l.broken(err)
+	}
+	return err
+}
+
 // replace completes the new segments and swaps them in. It calls `prepare` under the log's turn lock just before
 // the swap. The parameter `reaps` is true if the swap may remove tombstones or markers from the log.
 func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) error {
@@ -305,10 +317,8 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	if at < 0 {
 		return fmt.Errorf("replace [%d, %d) of log %s: %w", r.old[0].base, r.to, l.dir, ErrChanged)
 	}
-	if err := prepare(); errors.Is(err, ErrChanged) {
+	if err := r.prepareSwap(prepare); err != nil {
 		return err
-	} else if err != nil {
-		return l.broken(err)
 	}
 	allowed, err := l.grant(cause, r.old[0].base, r.to)
 	if err != nil {

@@ -92,7 +92,7 @@ func (l *Log) BytesFrom(from kafka.Offset) (bytes int64) {
 }
 
 // InheritProducers sets the producer state with which TruncatePrefix restarts the log at the offset `start`. `window`
-// is a leader's producer.Table.EncodeWindow for that offset, or empty if the leader has sent none.
+// is a leader's ProducersBelow for that offset, or empty if the leader has sent none.
 func (l *Log) InheritProducers(window []byte, start kafka.Offset) (err error) {
 	var table *producer.Table
 	if len(window) > 0 {

@@ -294,7 +294,7 @@ func TestTransactions_SequencesOutliveATrim(t *testing.T) {
 	must(t, errors.Join(w.reopen(w.disk.Kill(), ".window"), w.verify()))
 	next := w.history[0]
 	next.BaseSequence = 2
-	if _, err := w.l.Producers().Check(next, 0); err != nil {
+	if _, err := w.l.Producers().Check(next); err != kafka.ErrNone {
 		t.Errorf("the next batch gets %v: %+v", err, w.l.Producers().Producers())
 	}
 }

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -30,7 +31,7 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 		l.mu.sinceWindow = 0
 		return
 	}
-	w := encodedWindow{end: l.mu.end, window: l.mu.table.EncodeWindow()}
+	w := encodedWindow{end: l.mu.end, window: l.producersToEncodeLocked().EncodeWindow()}
 	if atBase {
 		w.snapshot = l.mu.table.Encode(l.mu.end)
 	}
@@ -60,6 +61,47 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 		l.disk.windows = insertOffset(l.disk.windows, w.end)
 	}
 	return nil
+}
+
+// syncWindowFor makes the window at the base of the segment with the offset `start` durable, before the log starts there. The
+// next recovery drops the earlier segments, and would otherwise forget their producers after a crash. A full disk is no error,
+// because it must not prevent a deletion. The caller has the turn.
+func (l *Log) syncWindowFor(start kafka.Offset) error {
+	if !l.StoresChecksums() {
+		return nil
+	}
+	l.mu.Lock()
+	base := l.mu.segments[0].base
+	for _, s := range l.mu.segments {
+		if s.base <= start {
+			base = s.base
+		}
+	}
+	isNeeded := base > l.mu.start && l.mu.table.HasBatchBelow(base)
+	pending := slices.DeleteFunc(slices.Clone(l.mu.windows), func(w encodedWindow) bool { return w.end != base })
+	l.mu.Unlock()
+	if !isNeeded {
+		return nil
+	}
+	err := l.writeWindows(pending) // Its batches need not be synced, because they are deleted next.
+	if err == nil && slices.Contains(l.disk.windows, base) {
+		l.mu.Lock()
+		l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end == base })
+		l.mu.Unlock()
+		err = syncFile(l.fsys, logfile.Path(l.dir, base, logfile.SuffixWindow))
+	}
+	if err != nil && !harmless(err) {
+		return l.broken(err)
+	}
+	return nil
+}
+
+func syncFile(fsys vfs.FS, name string) error {
+	f, err := fsys.OpenFile(name, vfs.Write)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.SyncData(), f.Close())
 }
 
 // writePlain replaces a file without making it durable.

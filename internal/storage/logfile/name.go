@@ -31,6 +31,7 @@ const (
 	NameRecovered      = "holdfast.recovered"
 	NameManifest       = "holdfast.manifest"
 	NameLedger         = "holdfast.ledger"
+	NameChecksums      = "holdfast.checksums"
 	SuffixTmp          = ".tmp"
 )
 

@@ -18,8 +18,8 @@ func BenchmarkCheckApply(b *testing.B) {
 		id := i * 7919 % producers
 		i++
 		h := data(kafka.ProducerID(id), 0, next[id], 10)
-		if _, err := table.Check(h, 0); err != nil {
-			b.Fatal(err)
+		if _, code := table.Check(h); code != kafka.ErrNone {
+			b.Fatal(code)
 		}
 		h.BaseOffset = table.End()
 		table.Apply(h, 0)

@@ -1,10 +1,10 @@
 // Package producer remembers, for one partition, what each idempotent producer
-// appended last, and decides from it whether a batch is new, a repetition or a
-// fault (KIP-98, KIP-360).
+// appended last, and decides whether a produced batch is appended, acknowledged as
+// a retry, or refused (KIP-98, KIP-360). Decide in decide.go has all rules for that, in their order.
 //
 // What it is not: it has no file, lock, clock or goroutine, and it hands out no
 // producer ids. The log keeps the encoded tables beside its segments; the
-// partition asks Check before an append, and the log calls Apply after it.
+// partition asks Decide before an append, and the log calls Apply after it.
 //
 // The table is a fold over the log: the same batches in the same order give the
 // same table on every replica, so that every possible leader answers a retry
@@ -31,8 +31,8 @@
 // # Duplicates
 //
 // Numbers alone do not prove a repetition: producer ids can be guessed, and some clients use a
-// sequence twice. Check names the batch that has the same numbers, and the partition compares
-// the records, or their Checksum if they are gone (docs/internals/decisions/0011-compared-retries.md).
+// sequence twice. Decide has the partition compare the records, and compares their checksum if they were deleted or
+// compacted (docs/internals/decisions/0011-compared-retries.md).
 //
 // # Unknown producers
 //
@@ -41,7 +41,7 @@
 // accepts it always. Here it is accepted, and counted, only where something
 // that could be it was forgotten: by expiry, by eviction, or
 // because the table does not reach back to the start of the partition, or was made
-// from a log in which compaction has removed batches (see also MayHaveMissed). Else
+// from a log in which compaction has removed batches. Else
 // it is OUT_OF_ORDER_SEQUENCE_NUMBER, as it is for a transactional producer of
 // Kafka 4: an earlier batch of that producer is missing, and accepting this one
 // would hide it.
@@ -55,14 +55,14 @@
 // The table has the open transactions in the order of their first offsets, and those whose
 // markers may not be committed yet. What only a leader knows is in a LeaderTxns: which transaction the
 // coordinator named for the open batches, which markers were written in this leader epoch, and
-// what is in doubt. The LeaderTxns decides which transactional batches and which markers are written.
+// what is in doubt. Decide and LeaderTxns.DecideMarker use it to decide which batches and markers are written.
 //
 // Invariants
 //
-//  1. Check changes nothing. Apply is the only way in, and it is called with
+//  1. Decide changes nothing. Apply is the only way in, and it is called with
 //     batches that are in the log.
 //  2. Every remembered batch was in the log when it was applied; the caller
-//     reloads the table when it cuts the log. A verdict "duplicate" never names
+//     reloads the table when it cuts the log. An Original never has
 //     an offset at or above End.
 //  3. Within one epoch the remembered batches of a producer are consecutive, unless
 //     compaction has removed some: each begins at the sequence after the previous one's last.
@@ -72,6 +72,24 @@
 //     forgotten first; one with an open transaction is never forgotten.
 //  6. Bytes is not less than the memory that the producers take, but for room in a map that has been larger.
 //     The broker bounds the sum over its partitions (docs/internals/decisions/0052-producers-have-a-bound.md).
+//
+// # File map
+//
+//	decide.go        whether a produced batch is appended, acknowledged as a retry, or refused
+//	table.go         the table of producers, and how batches and markers change it
+//	entry.go         the state of one producer
+//	checksums.go     the checksums of remembered batches, for replicas and across compaction
+//	owner.go         which user owns a producer epoch
+//	refusals.go      a connection's refused batches that have to come again
+//	progress.go      how far a producer's batches are committed
+//	memory.go        the table's memory use, and evicting producers to lower it
+//	transactions.go  the open and the recently ended transactions
+//	leader_txns.go   what a leader knows about transactions in its epoch
+//	marker.go        whether a transaction marker is written
+//	in_doubt.go      transactions whose marker may be lost
+//	window.go        the encoding of the whole table
+//	snapshot.go      Kafka's .snapshot file
+//	errors.go        the errors of decoding
 //
 // Deviations from Apache Kafka:
 //   - An unknown producer may begin with a sequence other than 0 only if the table

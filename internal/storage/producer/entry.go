@@ -1,9 +1,6 @@
 package producer
 
-import (
-	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
-)
+import "holdfast/internal/protocol/kafka"
 
 // Remembered is the number of batches kept per producer. Clients have at most
 // five in flight, so that a retry is always one of the last five.
@@ -15,7 +12,7 @@ type batch struct {
 	timestamp    kafka.Timestamp // the batch's max timestamp; its append time in topics that stamp
 	lastSequence kafka.Sequence
 	offsetDelta  int32 // last offset minus base offset, and the same in sequences
-	checksum     Checksum
+	checksum     checksum
 }
 
 func (b batch) baseOffset() kafka.Offset { return b.lastOffset.Add(-int64(b.offsetDelta)) }
@@ -42,22 +39,21 @@ type entry struct {
 const noCoordinatorEpoch int32 = -1
 
 // batch is one of the count remembered batches, of which 0 is the oldest.
-func (e *entry) batch(i uint8) batch {
+func (e *entry) batch(i uint8) *batch {
 	if i == e.count-1 {
-		return e.newest
+		return &e.newest
 	}
-	return e.older[i]
+	return &e.older[i]
 }
 
-// find returns the remembered batch with the sequences of h.
-func (e *entry) find(h record.Header) (batch, bool) {
-	last := h.LastSequence()
+// find returns the remembered batch with the given sequence numbers, or nil.
+func (e *entry) find(last kafka.Sequence, offsetDelta int32) *batch {
 	for i := e.count; i > 0; i-- {
-		if b := e.batch(i - 1); b.lastSequence == last && b.offsetDelta == h.LastOffsetDelta {
-			return b, true
+		if b := e.batch(i - 1); b.lastSequence == last && b.offsetDelta == offsetDelta {
+			return b
 		}
 	}
-	return batch{}, false
+	return nil
 }
 
 // nextSequence is what the next batch of the current epoch must begin with.
@@ -98,24 +94,4 @@ func (e *entry) forgetBatches() {
 // isTransactional reports whether the producer has had a transaction or a marker here.
 func (e *entry) isTransactional() bool {
 	return e.txnFirst != kafka.NoOffset || e.coordinatorEpoch != noCoordinatorEpoch
-}
-
-// Checksum identifies a remembered batch after retention or compaction has removed its records. It is kept only in
-// memory, so it is unknown for the batches that a table has loaded from a file.
-type Checksum struct {
-	crc     uint32
-	isKnown bool
-}
-
-// Matches reports whether the checksum is known, and is that of the encoded batch.
-func (c Checksum) Matches(batch []byte) bool { return c.isKnown && c.crc == record.Checksum(batch) }
-
-// ChecksumOf returns the checksum of the remembered batch with the producer id, epoch and sequence numbers of h.
-func (t *Table) ChecksumOf(h record.Header) Checksum {
-	e := t.get(h.ProducerID)
-	if e == nil || e.epoch != h.ProducerEpoch {
-		return Checksum{}
-	}
-	b, _ := e.find(h)
-	return b.checksum
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"os"
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
@@ -45,7 +46,7 @@ func fuzzDecoder(f *testing.F, decode func([]byte) (*producer.Table, error), enc
 		}
 		for _, p := range table.Producers() {
 			h := data(p.ID, p.Epoch, p.LastSequence.Add(1), 1)
-			if _, err := table.Check(h, 0); err != nil && !errors.Is(err, kafka.ErrInvalidTxnState) {
+			if _, err := decide(table, h); err != nil && !errors.Is(err, kafka.ErrInvalidTxnState) {
 				t.Fatalf("the next batch of %+v: %v", p, err)
 			}
 		}
@@ -61,6 +62,11 @@ func FuzzDecode(f *testing.F) {
 }
 
 func FuzzDecodeWindow(f *testing.F) {
+	withChecksums, err := os.ReadFile(sampleWithChecksums)
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add(withChecksums)
 	fuzzDecoder(f,
 		func(b []byte) (*producer.Table, error) { return producer.DecodeWindow(b, 0) },
 		(*producer.Table).EncodeWindow)

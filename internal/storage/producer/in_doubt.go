@@ -20,8 +20,13 @@ func (m *LeaderTxns) MarkInDoubt(t *Table, id kafka.ProducerID, first kafka.Offs
 	}
 }
 
+// MarkOvertaken marks the producer's open transaction as in doubt, because its coordinator has begun a later one.
+func (m *LeaderTxns) MarkOvertaken(t *Table, id kafka.ProducerID) {
+	m.MarkInDoubt(t, id, m.stateOf(t, id).first, DoubtOvertaken)
+}
+
 // Resolve returns the marker that ends an in-doubt transaction. The caller writes the marker without calling
-// Decide. The result `ok` is false if the producer has no in-doubt transaction that begins at the offset `first`.
+// DecideMarker. The result `ok` is false if the producer has no in-doubt transaction that begins at the offset `first`.
 func (m *LeaderTxns) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit bool) (k Marker, ok bool) {
 	s := m.stateOf(t, id)
 	if !s.open || s.first != first || s.doubt == "" {

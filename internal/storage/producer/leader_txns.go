@@ -7,7 +7,6 @@ import (
 
 	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 )
 
 // Txn identifies a transaction as its coordinator does. The pair of Epoch and Number increases with each
@@ -77,6 +76,10 @@ const (
 	mutantRetryOfAnother
 	mutantPlainStateCounts
 	mutantAnyTransactionalID
+	mutantOvertakesRefused
+	mutantEvictedIsDeleted
+	mutantNumbersSuffice
+	mutantTimestampsSuffice
 )
 
 // txnState is the leader's in-memory transaction state for one producer id.
@@ -157,42 +160,6 @@ func (m *LeaderTxns) Begin(t *Table, transactionalID string, id kafka.ProducerID
 	return c, !c.Txn.isSet() && !m.Plants(mutantUnverified)
 }
 
-// Admit decides whether a batch with the given producer id and epoch may join the transaction in the Verification
-// c. Sequence numbers are not checked. The only side effect is that a transaction may be marked as in doubt. The
-// possible errors are:
-//
-//	INVALID_PRODUCER_EPOCH   a newer instance of the producer has written
-//	INVALID_TXN_STATE        the transaction has ended in this partition since it was verified
-//	CONCURRENT_TRANSACTIONS  retry later: the verification must be repeated, or a transaction is in doubt
-func (m *LeaderTxns) Admit(t *Table, c Verification, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
-	s := m.stateOf(t, id)
-	switch {
-	case s.e != nil && epoch < s.e.epoch:
-		return kafka.ErrInvalidProducerEpoch
-	case m.Plants(mutantUnverified):
-		return kafka.ErrNone
-	case !c.Txn.isSet() || c.Txn.Producer != id || c.Txn.Epoch != epoch:
-		return kafka.ErrConcurrentTransactions
-	case c.Guard != VerificationGuard{m.epoch, m.sweeps} && !m.Plants(mutantVerificationOutlivesLeader):
-		// the transaction's marker may have arrived without this leader having a record of it
-		return kafka.ErrConcurrentTransactions
-	case s.ended.isSet() && s.ended.compare(c.Txn) >= 0 && !m.Plants(mutantVerificationOutlivesMarker):
-		return kafka.ErrInvalidTxnState
-	case !s.open:
-		return kafka.ErrNone
-	}
-	switch order := m.order(s, c.Txn); {
-	case order > 0:
-		return kafka.ErrInvalidTxnState
-	case order < 0 && !m.Plants(mutantHigherEpochJoins):
-		m.MarkInDoubt(t, id, s.first, DoubtOvertaken)
-		return kafka.ErrConcurrentTransactions
-	case s.doubt != "" && !m.Plants(mutantJoinsDoubt):
-		return kafka.ErrConcurrentTransactions
-	}
-	return kafka.ErrNone
-}
-
 // order compares the producer's open transaction with x, like cmp.Compare. If an earlier leader verified the open
 // transaction, its number is unknown and only the producer epochs are compared. That is safe because a coordinator
 // starts no transaction until the previous transaction's markers are committed.
@@ -201,24 +168,6 @@ func (m *LeaderTxns) order(s producerState, x Txn) int {
 		return s.verified.compare(x)
 	}
 	return cmp.Compare(s.e.epoch, x.Epoch)
-}
-
-// Check validates the sequence number of a transactional batch that Admit has accepted, like Table.Check. A retry
-// counts as a duplicate only within the open transaction, because a batch of an earlier transaction may have been
-// aborted.
-func (m *LeaderTxns) Check(t *Table, c Verification, h record.Header, older kafka.ProducerID) (Verdict, error) {
-	s := m.stateOf(t, h.ProducerID)
-	if !s.open && c.Txn.Version >= 2 && h.BaseSequence != 0 && !m.Plants(mutantAnyFirstSequence) {
-		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	}
-	if s.e == nil && t.Knows(h.ProducerID) {
-		return Verdict{}, nil // non-transactional batches have overwritten the table's state for this producer
-	}
-	v, err := t.Check(h, older)
-	if v.Duplicate && (!s.open || v.Base < s.first) && !m.Plants(mutantRetryOfAnother) {
-		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	}
-	return v, err
 }
 
 // Joined records that a batch with the Verification c was appended, so that later batches of the transaction need

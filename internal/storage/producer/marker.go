@@ -15,37 +15,37 @@ type Marker struct {
 	LeaderEpoch      kafka.LeaderEpoch
 }
 
-// Decision tells the partition leader how to handle a transaction marker. If Code is an error, the leader only
+// MarkerDecision tells the partition leader how to handle a transaction marker. If Code is an error, the leader only
 // returns that error. Otherwise the leader appends the marker if Write is true, and responds once all offsets below
 // Await are committed in its leader epoch.
-type Decision struct {
+type MarkerDecision struct {
 	Code  kafka.ErrorCode
 	Write bool
 	Await kafka.Offset
 }
 
-// Decide determines how the leader handles the marker k in a log that ends at the offset `end`. Its only side
+// DecideMarker determines how the leader handles the marker k in a log that ends at the offset `end`. Its only side
 // effect is that it may mark a transaction as in doubt. A marker is written even if no transaction is open: an
 // earlier leader may hold an unreplicated batch, and only a committed record of this epoch makes that broker
 // truncate the batch.
-func (m *LeaderTxns) Decide(t *Table, k Marker, end kafka.Offset) Decision {
+func (m *LeaderTxns) DecideMarker(t *Table, k Marker, end kafka.Offset) MarkerDecision {
 	s := m.stateOf(t, k.Producer)
-	write, skip := Decision{Write: true, Await: end + 1}, Decision{Await: end}
+	write, skip := MarkerDecision{Write: true, Await: end + 1}, MarkerDecision{Await: end}
 	switch {
 	case k.LeaderEpoch < m.epoch && !m.Plants(mutantAnyLeaderEpoch):
-		return Decision{Code: kafka.ErrFencedLeaderEpoch}
+		return MarkerDecision{Code: kafka.ErrFencedLeaderEpoch}
 	case k.LeaderEpoch > m.epoch:
-		return Decision{Code: kafka.ErrUnknownLeaderEpoch}
+		return MarkerDecision{Code: kafka.ErrUnknownLeaderEpoch}
 	case !k.isSet() || k.Producer < 0 || k.Epoch < 0 || k.MarkerEpoch < k.Epoch || k.CoordinatorEpoch < 0:
-		return Decision{Code: kafka.ErrInvalidRequest}
+		return MarkerDecision{Code: kafka.ErrInvalidRequest}
 	case s.e != nil && k.CoordinatorEpoch < s.e.coordinatorEpoch && !m.Plants(mutantAnyCoordinator):
-		return Decision{Code: kafka.ErrTransactionCoordinatorFenced}
+		return MarkerDecision{Code: kafka.ErrTransactionCoordinatorFenced}
 	case s.open:
 		return m.decideOpen(t, s, k, write, skip)
 	case s.ended == k.Txn && s.coordinatorEpoch == k.CoordinatorEpoch:
 		// The same coordinator has repeated its request. A new coordinator's marker is written again instead, which
 		// fences the old coordinator's requests in flight.
-		return Decision{Await: s.markerEnd}
+		return MarkerDecision{Await: s.markerEnd}
 	case s.e != nil && s.e.epoch > k.MarkerEpoch, s.ended.isSet() && s.ended.compare(k.Txn) > 0, m.Plants(mutantNoEmptyMarker):
 		return skip
 	}
@@ -54,7 +54,7 @@ func (m *LeaderTxns) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 
 // decideOpen handles a marker while the producer has an open transaction. Any marker would end that transaction,
 // because consumers and compaction ignore producer epochs.
-func (m *LeaderTxns) decideOpen(t *Table, s producerState, k Marker, write, skip Decision) Decision {
+func (m *LeaderTxns) decideOpen(t *Table, s producerState, k Marker, write, skip MarkerDecision) MarkerDecision {
 	// A truncation may have removed this transaction's marker and later transactions of the same producer epoch. A
 	// matching epoch alone then does not prove that the marker belongs to the open transaction.
 	proven := s.doubt == "" || s.verified.isSet() || k.Version >= 2
@@ -64,8 +64,8 @@ func (m *LeaderTxns) decideOpen(t *Table, s producerState, k Marker, write, skip
 	case order == 0 && proven, m.Plants(mutantEndsDoubt):
 		return write
 	}
-	m.MarkInDoubt(t, k.Producer, s.first, DoubtOvertaken)
-	return Decision{Code: kafka.ErrConcurrentTransactions}
+	m.MarkOvertaken(t, k.Producer)
+	return MarkerDecision{Code: kafka.ErrConcurrentTransactions}
 }
 
 // Marked records that the marker k was appended, and that the log end offset after the marker is `end`.

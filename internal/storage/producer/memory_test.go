@@ -86,7 +86,7 @@ func TestShed_WhoStays(t *testing.T) {
 		if !slices.Equal(stay, c.stay) || n != 5-len(stay) {
 			t.Errorf("silent since %d, old below %d: %d go and %v stay, want %v", c.since, c.old, n, stay, c.stay)
 		}
-		if _, err := after.Check(data(0, 0, 1, 1), 0); err != nil {
+		if _, err := decide(after, data(0, 0, 1, 1)); err != nil {
 			t.Errorf("silent since %d, old below %d: producer 0 cannot go on: %v", c.since, c.old, err)
 		}
 	}

@@ -12,7 +12,7 @@ package producer_test
 //
 // Requests of a lost connection linger and are handled at any later moment. A
 // restart or truncation cuts the log anywhere at or above what is committed.
-// Within these every interleaving is visited, with the real Table in the loop.
+// Within these every interleaving is visited, with the real Decide and Table in the loop.
 //
 // Not modelled: expiry and eviction of a living producer, which may cost it its
 // protection by design, and a client that keeps more than five in flight.
@@ -115,7 +115,7 @@ type world struct {
 
 // broker is the rule under test; the mutants replace parts of it.
 type broker struct {
-	check         func(*producer.Table, record.Header) (producer.Verdict, error)
+	check         func(*producer.Table, record.Header) (producer.Original, error)
 	applyFirst    bool // Apply before the append
 	answerEarly   bool // success for what is not committed
 	keepOnCut     bool // truncation leaves the table as it is
@@ -124,8 +124,6 @@ type broker struct {
 	snapshotKafka bool // the snapshot is Kafka's file: one batch per producer
 	forget        bool // a restart begins with an empty table
 }
-
-func realCheck(t *producer.Table, h record.Header) (producer.Verdict, error) { return t.Check(h, 0) }
 
 func load(window string) *producer.Table {
 	t, err := producer.DecodeWindow([]byte(window), 0)
@@ -251,7 +249,7 @@ func (b broker) handle(w world, live, fail bool) (world, string, string) {
 	switch {
 	case err != nil:
 		what = fmt.Sprintf("%v is refused: %v", batch, err)
-	case v.Duplicate:
+	case v.Exists:
 		outcome = byte(v.Base)
 		what = fmt.Sprintf("%v is a duplicate of offset %d", batch, v.Base)
 	case fail:
@@ -275,15 +273,15 @@ func (b broker) handle(w world, live, fail bool) (world, string, string) {
 }
 
 // misjudged compares the verdict on a request of the living client with the log.
-func (w world) misjudged(batch batchID, v producer.Verdict, err error) string {
+func (w world) misjudged(batch batchID, v producer.Original, err error) string {
 	at := strings.IndexByte(w.log, byte(batch))
 	last := batchID(w.log[len(w.log)-1])
 	switch {
-	case v.Duplicate && at != int(v.Base):
+	case v.Exists && at != int(v.Base):
 		return fmt.Sprintf("phantom: %v is called a duplicate of offset %d, where it is not", batch, v.Base)
 	case at >= 0 && err != nil:
 		return fmt.Sprintf("false refusal: %v is stored at %d, but its retry got: %v", batch, at, err)
-	case at >= 0 && !v.Duplicate:
+	case at >= 0 && !v.Exists:
 		return fmt.Sprintf("duplicate: %v is stored at %d, but its retry is taken as new", batch, at)
 	case at < 0 && err != nil && (batch.isAfter(last) || batch.epoch() > last.epoch() && batch.index() == 0):
 		return fmt.Sprintf("false refusal: %v is next, but got: %v", batch, err)
@@ -406,7 +404,7 @@ func (b broker) explore(left budget) (int, []string) {
 
 func TestModel_EveryInterleavingKeepsThePromises(t *testing.T) {
 	for _, left := range modelBudgets {
-		states, trace := broker{check: realCheck}.explore(left)
+		states, trace := broker{check: decide}.explore(left)
 		for i, line := range trace {
 			t.Errorf("%2d  %s", i+1, line)
 		}
@@ -415,30 +413,30 @@ func TestModel_EveryInterleavingKeepsThePromises(t *testing.T) {
 }
 
 // rememberOnly forgets all but the last n batches of the producer.
-func rememberOnly(n kafka.Offset) func(*producer.Table, record.Header) (producer.Verdict, error) {
-	return func(t *producer.Table, h record.Header) (producer.Verdict, error) {
-		v, err := t.Check(h, 0)
-		if v.Duplicate && v.Last <= t.Producers()[0].LastOffset-n {
-			return producer.Verdict{}, kafka.ErrOutOfOrderSequenceNumber
+func rememberOnly(n kafka.Offset) func(*producer.Table, record.Header) (producer.Original, error) {
+	return func(t *producer.Table, h record.Header) (producer.Original, error) {
+		v, err := decide(t, h)
+		if v.Exists && v.Last <= t.Producers()[0].LastOffset-n {
+			return producer.Original{}, kafka.ErrOutOfOrderSequenceNumber
 		}
 		return v, err
 	}
 }
 
 // accept turns one refusal into acceptance.
-func accept(code kafka.ErrorCode) func(*producer.Table, record.Header) (producer.Verdict, error) {
-	return func(t *producer.Table, h record.Header) (producer.Verdict, error) {
-		v, err := t.Check(h, 0)
+func accept(code kafka.ErrorCode) func(*producer.Table, record.Header) (producer.Original, error) {
+	return func(t *producer.Table, h record.Header) (producer.Original, error) {
+		v, err := decide(t, h)
 		if errors.Is(err, code) {
-			return producer.Verdict{}, nil
+			return producer.Original{}, nil
 		}
 		return v, err
 	}
 }
 
-func noWrap(t *producer.Table, h record.Header) (producer.Verdict, error) {
-	v, err := t.Check(h, 0)
-	if err == nil && !v.Duplicate && h.BaseSequence == 0 && h.ProducerEpoch == t.Producers()[0].Epoch {
+func noWrap(t *producer.Table, h record.Header) (producer.Original, error) {
+	v, err := decide(t, h)
+	if err == nil && !v.Exists && h.BaseSequence == 0 && h.ProducerEpoch == t.Producers()[0].Epoch {
 		return v, kafka.ErrOutOfOrderSequenceNumber
 	}
 	return v, err
@@ -467,19 +465,19 @@ func (m mutant) refute() (int, []string) {
 // TestModel_EveryMutantIsRefuted: a model that refutes nothing proves nothing.
 func TestModel_EveryMutantIsRefuted(t *testing.T) {
 	for _, m := range []mutant{
-		{"apply before the append", broker{check: realCheck, applyFirst: true}, "gap"},
+		{"apply before the append", broker{check: decide, applyFirst: true}, "gap"},
 		{"remember one batch", broker{check: rememberOnly(1)}, "false refusal"},
 		{"remember four batches", broker{check: rememberOnly(4)}, "false refusal"},
 		{"never find a duplicate", broker{check: rememberOnly(0)}, "false refusal"},
 		{"accept what is out of order", broker{check: accept(kafka.ErrOutOfOrderSequenceNumber)}, "gap"},
 		{"accept a lower epoch", broker{check: accept(kafka.ErrInvalidProducerEpoch)}, "zombie"},
 		{"no wrap of sequences", broker{check: noWrap}, "false refusal"},
-		{"forget at restart", broker{check: realCheck, forget: true}, "duplicate"},
-		{"take a snapshot from beyond the log's end", broker{check: realCheck, snapshotAny: true}, "phantom"},
-		{"keep a snapshot from above the cut", broker{check: realCheck, snapshotStays: true}, "duplicate"},
-		{"restart from Kafka's file alone", broker{check: realCheck, snapshotKafka: true}, "false refusal"},
-		{"truncate without reloading", broker{check: realCheck, keepOnCut: true}, "gap"},
-		{"answer before the commit", broker{check: realCheck, answerEarly: true}, "phantom"},
+		{"forget at restart", broker{check: decide, forget: true}, "duplicate"},
+		{"take a snapshot from beyond the log's end", broker{check: decide, snapshotAny: true}, "phantom"},
+		{"keep a snapshot from above the cut", broker{check: decide, snapshotStays: true}, "duplicate"},
+		{"restart from Kafka's file alone", broker{check: decide, snapshotKafka: true}, "false refusal"},
+		{"truncate without reloading", broker{check: decide, keepOnCut: true}, "gap"},
+		{"answer before the commit", broker{check: decide, answerEarly: true}, "phantom"},
 	} {
 		t.Run(m.name, func(t *testing.T) {
 			began := time.Now()

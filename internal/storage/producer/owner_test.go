@@ -16,7 +16,7 @@ func TestOwner_TheFirstWriterOwnsTheEpoch(t *testing.T) {
 	}
 	table := New()
 	write := func(h record.Header, who Owner) bool {
-		if !table.Admits(h, who) {
+		if table.isOwnedByAnother(&h, who) {
 			return false
 		}
 		h.BaseOffset = table.End()
@@ -27,10 +27,10 @@ func TestOwner_TheFirstWriterOwnsTheEpoch(t *testing.T) {
 	if !write(batch(0, 0), alice) || !write(batch(0, 1), alice) {
 		t.Fatal("the first writer is refused")
 	}
-	if write(batch(0, 2), bob) || !table.Clone().Admits(batch(0, 2), alice) || table.Clone().Admits(batch(0, 2), bob) {
+	if write(batch(0, 2), bob) || table.Clone().isOwnedByAnother(new(batch(0, 2)), alice) || !table.Clone().isOwnedByAnother(new(batch(0, 2)), bob) {
 		t.Error("somebody else writes in the epoch")
 	}
-	if !table.Admits(batch(0, 2), Owner{}) {
+	if table.isOwnedByAnother(new(batch(0, 2)), Owner{}) {
 		t.Error("a batch that nobody is asked about is refused")
 	}
 	if !write(batch(1, 0), bob) || write(batch(1, 1), alice) {

@@ -76,9 +76,8 @@ func (x *refusal) drop(done func(refusedBatch) bool) {
 // Len is how many partitions of producers wait for batches to come again.
 func (r *Refusals) Len() int { return len(r.at) }
 
-// Check is asked where a partition does not take a batch because of its sequence. It returns
-// the code that an earlier batch of the producer was refused with and that has not come
-// again, ErrNone where there is none. request counts the requests of the connection.
+// Check returns Earlier.Refused for the batch o: the code with which an earlier batch of the producer was refused, if that
+// batch has not come again. `request` counts the requests of the connection.
 func (r *Refusals) Check(at Place, o Origin, request int64) kafka.ErrorCode {
 	x, ok := r.at[refusalKey{at, o.ID}]
 	if !ok || x.epoch != o.Epoch {

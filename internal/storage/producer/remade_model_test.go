@@ -3,7 +3,7 @@ package producer
 // Bounds of the model: an idempotent producer on one connection and one partition, whose
 // topic is deleted and made again, whose leader comes and goes and may lose what is not
 // committed. Four batches, at most three under way; two such accidents in any order. Every
-// interleaving is visited, with the real Table and the real Refusals in the loop.
+// interleaving is visited, with the real Decide, Table and Refusals in the loop.
 //
 // Not modelled: requests that linger on a connection that the client has given up while the
 // topic is made again. Batches of both connections may then come in any order; the client
@@ -103,25 +103,25 @@ func (r lineRule) handle(w lineWorld) (lineWorld, string) {
 	batch := w.queue[0]
 	w.queue = w.queue[1:]
 	h, refusals := r.header(batch), r.refusals(&w)
-	refuse := func() byte {
-		if !r.noMemory {
-			refusals.Note(Place{}, OriginOf(h), kafka.ErrNotLeaderOrFollower, 0)
-		}
-		return lineAgain
+	p := Partition{IsLeader: w.there, Table: r.table(&w), OldProducers: r.older}
+	b := Batch{Header: h, Earlier: Earlier{Refused: refusals.Check(Place{}, OriginOf(h), 0)}}
+	if w.answers != "" && !r.noWay {
+		b.Earlier.Unanswered = SomeUnanswered
+	}
+	d := Decide(&p, &b)
+	if d.Action == CompareWithLog {
+		b.Comparison = Comparison{Base: d.Original.Base, Match: Equal}
+		d = Decide(&p, &b)
 	}
 	answer := byte(lineWaits)
-	table := r.table(&w)
-	v, err := table.Check(h, 0)
 	switch {
-	case !w.there:
-		answer = refuse()
-	case err != nil && w.answers != "" && !r.noWay, err != nil && refusals.Check(Place{}, OriginOf(h), 0) != kafka.ErrNone:
-		answer = refuse()
-	case err != nil:
-		if _, err = table.Check(h, r.older); err != nil {
-			answer = lineBroken
+	case d.Action == Refuse && IsSentAgain(d.Code):
+		if answer = lineAgain; !r.noMemory {
+			refusals.Note(Place{}, OriginOf(h), d.Code, 0)
 		}
-	case v.Duplicate && int(v.Last) < w.committed:
+	case d.Action == Refuse:
+		answer = lineBroken
+	case d.Action == AcknowledgeRetry && int(d.Original.Last) < w.committed:
 		answer = lineSafe
 	}
 	if answer == lineWaits || answer == lineSafe {
@@ -130,7 +130,7 @@ func (r lineRule) handle(w lineWorld) (lineWorld, string) {
 			refusals.at = nil
 		}
 	}
-	if answer == lineWaits && !v.Duplicate {
+	if d.Action == Append {
 		w.log += string([]byte{batch})
 	}
 	w.answers += string([]byte{batch, answer})

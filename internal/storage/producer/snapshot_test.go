@@ -38,8 +38,8 @@ func TestWindow_AnswersEveryRetryAsBefore(t *testing.T) {
 			for seq := kafka.Sequence(0); seq < 20; seq++ {
 				for n := int32(1); n < 4; n++ {
 					h := data(id, epoch, seq, n)
-					v1, err1 := table.Check(h, 0)
-					v2, err2 := loaded.Check(h, 0)
+					v1, err1 := decide(table, h)
+					v2, err2 := decide(loaded, h)
 					if v1 != v2 || err1 != err2 {
 						t.Fatalf("producer %d epoch %d sequence %d+%d: %+v %v, after a restart %+v %v", id, epoch, seq, n, v1, err1, v2, err2)
 					}
@@ -68,10 +68,10 @@ func TestSnapshot_KeepsTheLastBatchOfEach(t *testing.T) {
 	if len(got) != len(want) || loaded.End() != table.End() {
 		t.Errorf("%d producers to %d, want %d to %d", len(got), loaded.End(), len(want), table.End())
 	}
-	if v, err := loaded.Check(data(1, 0, 16, 1), 0); err != nil || !v.Duplicate {
+	if v, err := decide(loaded, data(1, 0, 16, 1)); err != nil || !v.Exists {
 		t.Errorf("the last batch again: %+v, %v", v, err)
 	}
-	if _, err := loaded.Check(data(99, 0, 4, 1), 0); err != nil {
+	if _, err := decide(loaded, data(99, 0, 4, 1)); err != nil {
 		t.Errorf("an unknown producer, after a load that knows not what was forgotten: %v", err)
 	}
 }

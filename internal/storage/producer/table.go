@@ -36,6 +36,8 @@ type Table struct {
 	forgotten kafka.ProducerID
 	stats     Stats
 	txns      *transactions // nil until the log has had one
+
+	storesChecksums bool // see StoreChecksums
 }
 
 // Stats count what may have cost a producer its protection, since the table was
@@ -44,17 +46,6 @@ type Stats struct {
 	UnknownAccepted int64 // batches of unknown producers that began above sequence 0
 	Expired         int64 // producers forgotten because they were silent
 	Evicted         int64 // producers forgotten because there were too many
-}
-
-// Verdict is the answer to an acceptable batch. Duplicate says that the log has a batch with
-// the same numbers; whether it has the same records is for the caller to find out. Base and Last
-// are the offsets (Last inclusive) that the batch got the first time, and
-// AppendTime is its max timestamp, which is the append time in topics that
-// stamp it. The caller answers with them when they are committed.
-type Verdict struct {
-	Duplicate  bool
-	Base, Last kafka.Offset
-	AppendTime kafka.Timestamp
 }
 
 // New returns the table of a partition that has never had a record.
@@ -86,78 +77,13 @@ func (t *Table) End() kafka.Offset { return t.end }
 // Stats returns the counters.
 func (t *Table) Stats() Stats { return t.stats }
 
-// Check decides what to do with a data batch that a client sent. It changes
-// nothing. A batch without a producer is always acceptable. Producers with ids below
-// older had theirs before the topic was made: they may begin with any sequence. 0: none
-// may. The time is not looked at: a producer has expired when Expire removed it. Errors
-// are kafka.ErrorCode, the one that the client is answered:
-//
-//	INVALID_PRODUCER_EPOCH        a newer incarnation of the producer has written
-//	OUT_OF_ORDER_SEQUENCE_NUMBER  a batch before this one is missing; also for a
-//	                              repetition older than the batches remembered
-//	INVALID_TXN_STATE             not transactional, of a producer that has used transactions here
-//
-// A repetition that is no longer remembered cannot be answered with its offsets.
-// The other code for it, DUPLICATE_SEQUENCE_NUMBER, makes clients report success,
-// which would be a lie were the batch not committed yet. Kafka answers as we do.
-func (t *Table) Check(h record.Header, older kafka.ProducerID) (Verdict, error) {
-	if !h.HasProducer() {
-		return Verdict{}, nil
-	}
-	e := t.get(h.ProducerID)
-	if e == nil {
-		if h.BaseSequence != 0 && h.ProducerID > t.forgotten && h.ProducerID >= older {
-			return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-		}
-		return Verdict{}, nil
-	}
-	if h.ProducerEpoch < e.epoch {
-		return Verdict{}, kafka.ErrInvalidProducerEpoch
-	}
-	if e.isTransactional() && !h.Attributes.Transactional() {
-		return Verdict{}, kafka.ErrInvalidTxnState
-	}
-	want := kafka.Sequence(0)
-	if h.ProducerEpoch == e.epoch {
-		if b, ok := e.find(h); ok {
-			return Verdict{Duplicate: true, Base: b.baseOffset(), Last: b.lastOffset, AppendTime: b.timestamp}, nil
-		}
-		want = e.nextSequence()
-	}
-	if h.BaseSequence != want {
-		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
-	}
-	return Verdict{}, nil
-}
-
-// Knows reports whether the producer is remembered. Of any other, Check may take a batch on trust.
+// Knows reports whether the producer is remembered.
 func (t *Table) Knows(id kafka.ProducerID) bool { return t.get(id) != nil }
-
-// MayHaveMissed reports whether a batch that Check finds out of order may follow one that this table never
-// saw. Compaction keeps the headers of the producers that its replica remembers. Of one that had expired
-// there, a new copy may get batch 3, which still has a record, and nothing of batches 4 to 9. compacted is
-// the offset below which batches may be gone.
-func (t *Table) MayHaveMissed(h record.Header, compacted kafka.Offset) bool {
-	e := t.get(h.ProducerID)
-	if e == nil || t.forgotten != forgottenAll || e.count == 0 || e.txnFirst != kafka.NoOffset {
-		return false
-	}
-	follows := h.ProducerEpoch > e.epoch || h.ProducerEpoch == e.epoch && isLater(h.BaseSequence, e.nextSequence())
-	return follows && e.newest.lastOffset+1 < compacted
-}
-
-// HasOnlyMarkers reports whether all that the table has of a batch's epoch are markers, while it may have forgotten or missed the
-// producer's batches. A copy that begins at the log start may get the last marker and nothing before it. Without epochs for
-// each transaction, the producer's sequences go on.
-func (t *Table) HasOnlyMarkers(h record.Header, older kafka.ProducerID) bool {
-	e := t.get(h.ProducerID)
-	return e != nil && e.epoch == h.ProducerEpoch && e.count == 0 && (h.ProducerID <= t.forgotten || h.ProducerID < older)
-}
 
 // Apply reflects a data batch that is now in the log; h.BaseOffset is its place
 // there. now is our clock. Batches are applied in the order of the log; one
 // below End is reflected already and ignored. A batch without a producer only
-// moves End. It does not ask Check's questions again: the log is the truth, on
+// moves End. It does not ask Decide's questions again: the log is the truth, on
 // a follower and in recovery too.
 func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 	if h.Attributes.Control() {
@@ -191,13 +117,11 @@ func (t *Table) remember(h record.Header, now kafka.Timestamp) *entry {
 	if e.count == 0 && h.BaseSequence > 0 {
 		t.stats.UnknownAccepted++
 	}
-	e.push(batch{
-		lastOffset:   h.End() - 1,
-		timestamp:    h.MaxTimestamp,
-		lastSequence: h.LastSequence(),
-		offsetDelta:  h.LastOffsetDelta,
-		checksum:     Checksum{crc: h.CRC, isKnown: true},
-	})
+	b := batch{lastOffset: h.End() - 1, timestamp: h.MaxTimestamp, lastSequence: h.LastSequence(), offsetDelta: h.LastOffsetDelta}
+	if h.Count == h.LastOffsetDelta+1 { // Otherwise compaction has removed records, and changed the checksum.
+		b.checksum = checksum{crc: h.CRC, isKnown: true}
+	}
+	e.push(b)
 	return e
 }
 
@@ -356,7 +280,7 @@ func (t *Table) unlink(e *entry) {
 func (t *Table) Clone() *Table {
 	c := NewBounded(t.max)
 	c.end, c.forgotten, c.stats, c.txns = t.end, t.forgotten, t.stats, t.txns.clone()
-	c.bytes = t.bytes
+	c.bytes, c.storesChecksums = t.bytes, t.storesChecksums
 	for e := t.first; e != nil; e = e.next {
 		twin := *e
 		twin.prev, twin.next = nil, nil

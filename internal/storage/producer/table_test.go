@@ -23,9 +23,9 @@ func add(t *producer.Table, h record.Header, now kafka.Timestamp) record.Header 
 	return h
 }
 
-func wantCheck(t *testing.T, table *producer.Table, h record.Header, want error) producer.Verdict {
+func wantCheck(t *testing.T, table *producer.Table, h record.Header, want error) producer.Original {
 	t.Helper()
-	v, err := table.Check(h, 0)
+	v, err := decide(table, h)
 	if !errors.Is(err, want) {
 		t.Fatalf("check of sequence %d, epoch %d, producer %d: got %v, want %v", h.BaseSequence, h.ProducerEpoch, h.ProducerID, err, want)
 	}
@@ -40,14 +40,14 @@ func TestCheck_EveryRule(t *testing.T) {
 			add(table, data(5, 3, kafka.Sequence(i*10), 10), 0) // offsets 100+10i
 		}
 	}
-	duplicate := func(base kafka.Offset) *producer.Verdict {
-		return &producer.Verdict{Duplicate: true, Base: base, Last: base + 9, AppendTime: 77}
+	duplicate := func(base kafka.Offset) *producer.Original {
+		return &producer.Original{Exists: true, Base: base, Last: base + 9, AppendTime: 77}
 	}
-	fresh := &producer.Verdict{}
+	fresh := &producer.Original{}
 	for _, c := range []struct {
 		name    string
 		h       record.Header
-		verdict *producer.Verdict
+		verdict *producer.Original
 		err     error
 	}{
 		{"next in sequence", data(5, 3, 70, 4), fresh, nil},
@@ -86,7 +86,7 @@ func TestCheck_SequencesWrap(t *testing.T) {
 		t.Fatalf("last sequence %d, want 1", got)
 	}
 	v := wantCheck(t, table, data(1, 0, math.MaxInt32-1, 4), nil)
-	if !v.Duplicate || v.Base != straddling.BaseOffset {
+	if !v.Exists || v.Base != straddling.BaseOffset {
 		t.Errorf("the straddling batch again: %+v", v)
 	}
 	wantCheck(t, table, data(1, 0, 2, 1), nil)
@@ -139,9 +139,9 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 		t.Fatalf("%d producers with an open transaction expired", n)
 	}
 	marker := record.Header{BaseOffset: table.End(), Attributes: 0x30, ProducerID: 1, ProducerEpoch: 1, BaseSequence: -1}
-	decide := func(epoch kafka.ProducerEpoch, coordinator int32) producer.Decision {
+	decide := func(epoch kafka.ProducerEpoch, coordinator int32) producer.MarkerDecision {
 		k := producer.Marker{Txn: producer.Txn{Producer: 1, Version: 1}, MarkerEpoch: epoch, CoordinatorEpoch: coordinator}
-		return producer.NewLeaderTxns(0, 0).Decide(table, k, table.End())
+		return producer.NewLeaderTxns(0, 0).DecideMarker(table, k, table.End())
 	}
 	if d := decide(1, 4); !d.Write {
 		t.Fatalf("the transaction's marker: %+v", d)
@@ -150,10 +150,10 @@ func TestTransaction_OpensAndEnds(t *testing.T) {
 	if _, ok := table.FirstOpenTxn(); ok {
 		t.Fatal("the marker did not end the transaction")
 	}
-	if d := decide(1, 3); d != (producer.Decision{Code: kafka.ErrTransactionCoordinatorFenced}) {
+	if d := decide(1, 3); d != (producer.MarkerDecision{Code: kafka.ErrTransactionCoordinatorFenced}) {
 		t.Errorf("marker of an older coordinator: %+v", d)
 	}
-	if d := decide(0, 4); d != (producer.Decision{Await: table.End()}) {
+	if d := decide(0, 4); d != (producer.MarkerDecision{Await: table.End()}) {
 		t.Errorf("marker of an older epoch: %+v", d)
 	}
 	wantCheck(t, table, data(1, 0, 2, 1), kafka.ErrInvalidProducerEpoch)

@@ -3,7 +3,7 @@ package producer
 // Bounds of the model: one partition with two replicas, one producer id with two transactions, and its coordinator.
 // Every batch and marker that was ever sent may arrive at any later moment, any number of times. A budget limits
 // leader and coordinator changes, and says whether the log is truncated. The coordinator's metadata may be one
-// leader epoch ahead. Within these bounds the model visits every interleaving, using the real Table and LeaderTxns.
+// leader epoch ahead. Within these bounds the model visits every interleaving, using the real Decide, Table and LeaderTxns.
 //
 // Invariants of the current leader's log, by the names under which violations are reported:
 //
@@ -181,20 +181,17 @@ func (s *termStep) append(c Verification, sent, b uint8) {
 		x.txn = uint8(c.Txn.Number - 1)
 	}
 	present := x.txn == s.txn && !s.decided && c.Guard.LeaderEpoch == s.term.epoch
-	if code := s.term.Admit(s.table, c, termProducer, x.epoch); code != kafka.ErrNone {
-		if present && !s.cut {
+	d := s.decide(x, &c)
+	switch v := d.Original; {
+	case d.Action == Refuse:
+		if present && !s.cut && !d.IsHeldBack {
 			s.fault = "not blocked"
 		}
-		return
-	}
-	v, err := s.term.Check(s.table, c, x.header(0), 0)
-	switch {
-	case err != nil:
-	case v.Duplicate && log.at[v.Base].txn != x.txn:
+	case v.Exists && log.at[v.Base].txn != x.txn:
 		s.fault = "true answer"
-	case v.Duplicate && v.Base < kafka.Offset(s.high) && present && sent == x.txn && s.acked[sent] == b:
+	case v.Exists && v.Base < kafka.Offset(s.high) && present && sent == x.txn && s.acked[sent] == b:
 		s.acked[sent]++
-	case !v.Duplicate:
+	case d.Action == Append:
 		if s.left.version == 2 && b > 0 && !slices.Contains(log.at[:log.n], s.batch(sent, b-1)) {
 			s.fault = "no gap"
 		}
@@ -203,11 +200,27 @@ func (s *termStep) append(c Verification, sent, b uint8) {
 	}
 }
 
+// decide asks Decide about a batch that has the same records as any other with its numbers. An earlier batch of the client may
+// always be in flight.
+func (s *termStep) decide(x stored, c *Verification) Decision {
+	p := Partition{IsLeader: true, Table: s.table, Txns: s.term, planted: s.term.planted}
+	b := Batch{Header: x.header(0), Claim: c, Earlier: Earlier{Unanswered: SomeUnanswered}}
+	d := Decide(&p, &b)
+	if d.Action == CompareWithLog {
+		b.Comparison = Comparison{Base: d.Original.Base, Match: Equal}
+		d = Decide(&p, &b)
+	}
+	if d.IsOvertaken {
+		s.term.MarkOvertaken(s.table, termProducer)
+	}
+	return d
+}
+
 // stranger writes with the producer id as another client: a non-transactional batch with the maximum epoch, and a
 // batch under another transactional id.
 func (s *termStep) stranger() {
 	plain := stored{kind: storedPlain, epoch: math.MaxInt16}
-	if v, err := s.table.Check(plain.header(0), 0); err == nil && !v.Duplicate {
+	if s.decide(plain, nil).Action == Append {
 		s.store(plain)
 	}
 	if _, verify := s.term.Begin(s.table, "another", termProducer, s.epochs[min(s.txn, termTxns-1)]); !verify {
@@ -219,7 +232,7 @@ func (s *termStep) stranger() {
 func (s *termStep) mark(txn, coordinator, leaderEpoch uint8) {
 	k := Marker{Txn: s.name(txn), MarkerEpoch: s.markerEpochs[txn], CoordinatorEpoch: int32(coordinator),
 		LeaderEpoch: kafka.LeaderEpoch(leaderEpoch)}
-	d := s.term.Decide(s.table, k, s.table.End())
+	d := s.term.DecideMarker(s.table, k, s.table.End())
 	awaited := txn == s.txn && coordinator == s.coordinator && (leaderEpoch == s.asked || s.term.Plants(mutantTakesOldAnswer))
 	if d.Code != kafka.ErrNone {
 		if awaited && leaderEpoch == s.leaderEpoch && !s.cut {

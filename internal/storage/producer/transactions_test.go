@@ -119,7 +119,7 @@ func TestTerm_ATransactionThatIsOpenAcrossAGapIsInDoubt(t *testing.T) {
 		t.Errorf("open: %+v", open)
 	}
 	next := producer.Verification{Txn: producer.Txn{Producer: 1, Number: 2, Version: 1}}
-	if code := term.Admit(table, next, 1, 0); code != kafka.ErrConcurrentTransactions {
+	if code := term.Admit(table, next, 1, 0).Code; code != kafka.ErrConcurrentTransactions {
 		t.Errorf("a batch of the next transaction: %v", code)
 	}
 }

@@ -33,21 +33,28 @@ import (
 //	count  int32, then that many times, both offsets ascending:
 //	  first offset   int64
 //	  marker offset  int64
+//
+// Version 3 has the addition of version 2 only if the log has had a transaction. Each batch has two more fields:
+//
+//	is known  uint8   1 if the checksum is known, or else 0
+//	checksum  uint32  the batch's CRC32C when it was first appended; 0 if that is unknown
 const (
-	windowVersion    = 1
-	windowVersionTxn = 2
-	windowEndedSize  = 16
-	windowCRCEnd     = 6
-	windowHeaderSize = 26
-	windowEntrySize  = 31
-	windowBatchSize  = 24
+	windowVersion          = 1
+	windowVersionTxn       = 2
+	windowVersionChecksums = 3
+	windowChecksumSize     = 5
+	windowEndedSize        = 16
+	windowCRCEnd           = 6
+	windowHeaderSize       = 26
+	windowEntrySize        = 31
+	windowBatchSize        = 24
 )
 
-// EncodeWindow returns the whole table but the clock's part of it and the checksums. DecodeWindow
-// gives a table that answers every Check as this one does.
+// EncodeWindow returns the whole table but the clock's part of it. The checksums are included only after StoreChecksums.
+// DecodeWindow gives a table that answers every Check as this one does.
 func (t *Table) EncodeWindow() []byte {
 	out := make([]byte, windowHeaderSize, t.windowSize())
-	binary.BigEndian.PutUint16(out, windowVersion)
+	binary.BigEndian.PutUint16(out, t.windowVersion())
 	binary.BigEndian.PutUint64(out[6:], uint64(t.end))
 	binary.BigEndian.PutUint64(out[14:], uint64(t.forgotten))
 	binary.BigEndian.PutUint32(out[22:], uint32(t.count))
@@ -64,10 +71,12 @@ func (t *Table) EncodeWindow() []byte {
 			out = binary.BigEndian.AppendUint64(out, uint64(b.lastOffset))
 			out = binary.BigEndian.AppendUint32(out, uint32(b.offsetDelta))
 			out = binary.BigEndian.AppendUint64(out, uint64(b.timestamp))
+			if t.storesChecksums {
+				out = b.checksum.appendTo(out)
+			}
 		}
 	}
 	if t.txns != nil {
-		binary.BigEndian.PutUint16(out, windowVersionTxn)
 		out = binary.BigEndian.AppendUint64(out, uint64(t.txns.gapEnd))
 		out = binary.BigEndian.AppendUint32(out, uint32(len(t.txns.ended)))
 		for _, e := range t.txns.ended {
@@ -79,11 +88,36 @@ func (t *Table) EncodeWindow() []byte {
 	return out
 }
 
+func (t *Table) windowVersion() uint16 {
+	switch {
+	case t.storesChecksums:
+		return windowVersionChecksums
+	case t.txns != nil:
+		return windowVersionTxn
+	}
+	return windowVersion
+}
+
+func (t *Table) encodedBatchSize() int {
+	if t.storesChecksums {
+		return windowBatchSize + windowChecksumSize
+	}
+	return windowBatchSize
+}
+
+func (c checksum) appendTo(out []byte) []byte {
+	isKnown := byte(0)
+	if c.isKnown {
+		isKnown = 1
+	}
+	return binary.BigEndian.AppendUint32(append(out, isKnown), c.crc)
+}
+
 // windowSize is exact, because a checkpoint holds the windows of many partitions at once.
 func (t *Table) windowSize() int {
 	size := windowHeaderSize
 	for e := t.first; e != nil; e = e.next {
-		size += windowEntrySize + int(e.count)*windowBatchSize
+		size += windowEntrySize + int(e.count)*t.encodedBatchSize()
 	}
 	if t.txns != nil {
 		size += 12 + len(t.txns.ended)*windowEndedSize
@@ -95,13 +129,14 @@ func (t *Table) windowSize() int {
 // at loadTime. Errors are *CorruptionError.
 func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 	version := uint16(windowVersion)
-	if len(b) >= 2 && binary.BigEndian.Uint16(b) == windowVersionTxn {
-		version = windowVersionTxn
+	if len(b) >= 2 {
+		version = min(max(binary.BigEndian.Uint16(b), windowVersion), windowVersionChecksums) // checkCRC refuses any other
 	}
 	if err := checkCRC(b, version, windowCRCEnd, windowHeaderSize); err != nil {
 		return nil, err
 	}
 	t := New()
+	t.storesChecksums = version == windowVersionChecksums
 	t.end = kafka.Offset(binary.BigEndian.Uint64(b[6:]))
 	t.forgotten = kafka.ProducerID(binary.BigEndian.Uint64(b[14:]))
 	n := int(int32(binary.BigEndian.Uint32(b[22:])))
@@ -110,7 +145,7 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 	}
 	p := windowHeaderSize
 	for range n {
-		e, size, ok := decodeWindowEntry(b[p:], loadTime)
+		e, size, ok := decodeWindowEntry(b[p:], t.encodedBatchSize(), loadTime)
 		if !ok {
 			return nil, corrupt(p, ErrTruncated, "an entry does not fit")
 		}
@@ -119,7 +154,7 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 		}
 		p += size
 	}
-	if version == windowVersionTxn {
+	if version == windowVersionTxn || version == windowVersionChecksums && p != len(b) {
 		if err := t.decodeEnded(b, p); err != nil {
 			return nil, err
 		}
@@ -150,12 +185,12 @@ func (t *Table) decodeEnded(b []byte, p int) error {
 }
 
 // decodeWindowEntry reads the entry at the start of b and its size.
-func decodeWindowEntry(b []byte, loadTime kafka.Timestamp) (*entry, int, bool) {
+func decodeWindowEntry(b []byte, batchSize int, loadTime kafka.Timestamp) (*entry, int, bool) {
 	if len(b) < windowEntrySize {
 		return nil, 0, false
 	}
 	count := int(b[windowEntrySize-1])
-	size := windowEntrySize + count*windowBatchSize
+	size := windowEntrySize + count*batchSize
 	if count > Remembered || len(b) < size {
 		return nil, 0, false
 	}
@@ -168,15 +203,28 @@ func decodeWindowEntry(b []byte, loadTime kafka.Timestamp) (*entry, int, bool) {
 		appendedAt:       loadTime,
 	}
 	for i := range count {
-		s := b[windowEntrySize+i*windowBatchSize:]
+		s := b[windowEntrySize+i*batchSize:]
 		e.push(batch{
 			lastSequence: kafka.Sequence(binary.BigEndian.Uint32(s)),
 			lastOffset:   kafka.Offset(binary.BigEndian.Uint64(s[4:])),
 			offsetDelta:  int32(binary.BigEndian.Uint32(s[12:])),
 			timestamp:    kafka.Timestamp(binary.BigEndian.Uint64(s[16:])),
 		})
+		if batchSize > windowBatchSize && s[windowBatchSize] == 1 {
+			e.newest.checksum = checksum{crc: binary.BigEndian.Uint32(s[windowBatchSize+1:]), isKnown: true}
+		}
 	}
 	return e, size, true
+}
+
+// HasBatchBelow reports whether any remembered batch ends below the given offset.
+func (t *Table) HasBatchBelow(offset kafka.Offset) bool {
+	for e := t.first; e != nil; e = e.next {
+		if e.count > 0 && e.batch(0).lastOffset < offset {
+			return true
+		}
+	}
+	return false
 }
 
 // Below returns a table of the remembered batches that end below the offset `start`, for a follower whose log begins
@@ -184,6 +232,7 @@ func decodeWindowEntry(b []byte, loadTime kafka.Timestamp) (*entry, int, bool) {
 // never passes an open transaction.
 func (t *Table) Below(start kafka.Offset) *Table {
 	below := NewAt(start)
+	below.storesChecksums = t.storesChecksums
 	for e := t.first; e != nil; e = e.next {
 		kept := &entry{id: e.id, epoch: e.epoch, coordinatorEpoch: e.coordinatorEpoch, timestamp: e.timestamp,
 			txnFirst: kafka.NoOffset, appendedAt: e.appendedAt}
@@ -191,7 +240,7 @@ func (t *Table) Below(start kafka.Offset) *Table {
 			kept.coordinatorEpoch = max(e.coordinatorEpoch, 0)
 		}
 		for i := uint8(0); i < e.count && e.batch(i).lastOffset < start; i++ {
-			kept.push(e.batch(i))
+			kept.push(*e.batch(i))
 		}
 		// An entry without batches stands for a marker that has fenced the producer's earlier epochs.
 		if kept.count > 0 || e.count == 0 {

@@ -1,0 +1,74 @@
+package producer
+
+import "holdfast/internal/protocol/kafka"
+
+// checksum is the CRC32C of a batch as it was first appended. It identifies the batch after retention or compaction has
+// removed its records.
+type checksum struct {
+	crc     uint32
+	isKnown bool
+}
+
+// StoreChecksums makes EncodeWindow include the checksums from now on. Programs below meta.LevelChecksums cannot read such a
+// window. A table that was decoded from one keeps storing its checksums.
+func (t *Table) StoreChecksums() { t.storesChecksums = true }
+
+// LacksChecksums reports whether the checksum of any remembered batch is unknown.
+func (t *Table) LacksChecksums() bool {
+	for e := t.first; e != nil; e = e.next {
+		for i := range e.count {
+			if !e.batch(i).checksum.isKnown {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Checksums returns a table of the remembered batches whose checksums are known, and whose last offsets are in [from, to).
+// It ends after its last batch, and is only for AdoptChecksums, AddChecksums and EncodeWindow.
+func (t *Table) Checksums(from, to kafka.Offset) *Table {
+	part := New()
+	part.storesChecksums = true
+	part.addChecksums(t, from, to)
+	return part
+}
+
+// AddChecksums extends a result of Checksums by the batches of another one that lie beyond its end.
+func (t *Table) AddChecksums(later *Table) { t.addChecksums(later, t.end, later.end) }
+
+func (t *Table) addChecksums(source *Table, from, to kafka.Offset) {
+	for e := source.first; e != nil; e = e.next {
+		for i := range e.count {
+			b := e.batch(i)
+			if !b.checksum.isKnown || b.lastOffset < from || b.lastOffset >= to {
+				continue
+			}
+			own := t.get(e.id)
+			if own == nil {
+				own = &entry{id: e.id, coordinatorEpoch: noCoordinatorEpoch, txnFirst: kafka.NoOffset}
+				t.insert(own)
+			}
+			own.enter(e.epoch)
+			own.push(*b)
+			t.end = max(t.end, b.lastOffset+1)
+		}
+	}
+}
+
+// AdoptChecksums completes the remembered batches whose checksums are unknown. It takes a checksum only from a batch of
+// `source` with the same producer id, epoch, sequence numbers and offsets.
+func (t *Table) AdoptChecksums(source *Table) {
+	for e := source.first; e != nil; e = e.next {
+		own := t.get(e.id)
+		if own == nil || own.epoch != e.epoch {
+			continue
+		}
+		for i := range e.count {
+			b := e.batch(i)
+			if x := own.find(b.lastSequence, b.offsetDelta); x != nil && x.lastOffset == b.lastOffset && !x.checksum.isKnown {
+				*x = *b // Compaction may also have changed the largest timestamp.
+			}
+		}
+	}
+}
