@@ -24,7 +24,7 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 	at("group describe billing -O json").want(t, 0, `"cause": "trim"`, `"first_offset": 1`, `"possibly_skipped"`)
 	at("doctor --topic shop").want(t, 10, `group "billing" has missed records`, seek)
 	at("group accept nobody --yes").want(t, 1)
-	at("group accept billing --topic other --yes").want(t, 0, "no gaps")
+	at("group accept billing --topic other --yes").want(t, 0, "no missed records")
 	at("group accept billing --dry-run").want(t, 0, "would-accept (2 missed offset(s)")
 	at("topic alter shop --set retention.bytes=1 --yes").want(t, 0)
 	at("group seek billing --to start").want(t, 0, "due for deletion")
@@ -60,7 +60,7 @@ func TestGroupAccept_TakesSeveralNamesAndPatterns(t *testing.T) {
 	at("group accept console-consumer-* load-test").want(t, 2, "what 3 groups have missed")
 	at("group accept console-consumer-* load-test --yes").want(t, 0,
 		"console-consumer-1 shop: accepted", "console-consumer-2 shop: accepted", "load-test shop: accepted")
-	at("group accept console-consumer-* --yes").want(t, 0, "no gaps")
+	at("group accept console-consumer-* --yes").want(t, 0, "no missed records")
 	at("group accept [ --yes").want(t, 2, "not a valid pattern")
 	at("group accept absent audit --yes").want(t, 1, "audit shop: accepted", "absent")
 	if r := at("group accept * --dry-run").want(t, 0, "billing shop"); strings.Count(r.out, "would-accept") != 1 {

@@ -115,7 +115,7 @@ func TestHealthyApplications(t *testing.T) {
 	afterEvents := h.fed.count() + 1
 	// A new coordinator has to see a few commits before it knows that a group keeps up.
 	time.Sleep(30 * time.Second)
-	h.watch.Forbid("assigns|event-time", "no members", "member behind", "no progress committed")
+	h.watch.Forbid("assigns|event-time", "no members", "consumer behind", "no progress committed")
 	time.Sleep(time.Until(loaded.Add(h.length)))
 	for _, a := range chosen {
 		h.awaitProgress(a.name, progress[a.name], afterEvents)

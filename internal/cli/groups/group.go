@@ -33,7 +33,8 @@ func (a *app) groupCommand() *cobra.Command {
 }
 
 const groupDescribeLong = `LAG is the number of offsets between the committed one and the end. BEHIND is the
-age of the oldest record that was not consumed. Offsets that retention deleted before
+age of the oldest record that was not consumed: that of its timestamp, unless the
+coordinator has seen the record arrive at another time. Offsets that were deleted before
 the group read them are counted as expired unread.
 
 Below the offsets come the latest joins, departures and refusals (-O wide shows more, with member ids),

@@ -55,7 +55,8 @@ func (a *app) printMissed(g lag.Group) error {
 
 const groupAcceptLong = `Accepted records are no longer shown by "group describe", the console, doctor and the metrics. No
 offset changes, and the group may be running. A pattern chooses among the groups that have missed
-records.
+records. Until the group commits again, records that were deleted after its committed offset still
+count as expired unread.
 
 If "group describe" suggests a "group seek" command, run that first: accepting also removes the
 suggestion. It needs the same permissions as an offset commit: Read on the group and on the topics.`
@@ -175,7 +176,7 @@ func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) e
 		return err
 	}
 	if len(x.groups) == 0 && x.firstErr == nil {
-		a.Talk("group %s has no gaps to accept on %s", display.Clean(strings.Join(names, ", ")), a.Target)
+		a.Talk("group %s has no missed records to accept on %s", display.Clean(strings.Join(names, ", ")), a.Target)
 	}
 	if o.dryRun || len(x.groups) == 0 {
 		return a.groupResults(append(x.results, x.planned()...), x.firstErr)

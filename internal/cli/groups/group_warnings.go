@@ -48,7 +48,7 @@ func pendingText(g lag.Group) string {
 	if oldest == nil {
 		return ""
 	}
-	return fmt.Sprintf("Pending offsets: %s: members that begin with %s wait for its end\n", blockingTxnText(oldest),
+	return fmt.Sprintf("Pending offsets: %s: a member that is newly assigned %s waits until it ends\n", blockingTxnText(oldest),
 		partitionsText(places))
 }
 

@@ -120,7 +120,7 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o endOptions) error {
 	if o.dryRun {
 		return a.printEnded(endResult{t, "would-" + verb, a.Target})
 	}
-	question := fmt.Sprintf("To %s %s on %s cannot be undone: readers of committed records %s.", verb, t.Name(), a.Target, effect)
+	question := fmt.Sprintf("The %s of %s on %s cannot be undone: readers of committed records %s.", verb, t.Name(), a.Target, effect)
 	if err := a.Confirm(o.yes, question); err != nil {
 		return err
 	}

@@ -112,7 +112,7 @@ func noMembers(d fixture) {
 	d.topic("idle")
 	d.commit(group, "idle", 7)
 	list := d.shows("/groups?topic=idle", group+" Empty 0 idle 3 3d no members")
-	page := d.shows(path, "The group has no members, and a lag of 3 records", "oldest unread record 3d", "idle/0",
+	page := d.shows(path, "The group has no members, with 3 records left", "oldest unread record 3d", "idle/0",
 		"last hour Records 3")
 	if strings.Contains(list.Body+page.Body, "<script>x") || !strings.Contains(page.Body, "/topics/idle/records?partition=0&amp;offset=7") {
 		d.t.Errorf("%s\n%s", list.Body, page.Body)
@@ -156,7 +156,7 @@ func expired(d fixture) {
 	trim.AddOffset("short", 0, 5, -1)
 	done, err := d.Admin.DeleteRecords(d.t.Context(), trim)
 	d.must(cmp.Or(err, done.Error()))
-	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "a lag of 5 records", "oldest unread record 5d")
+	d.shows("/group?name=late", "Expired unread: 4 offsets deleted", "with 5 records left", "oldest unread record 5d")
 	d.shows("/groups?show=expired", "late Empty 0 short 9 5d no members expired unread")
 }
 
@@ -236,7 +236,7 @@ func TestPages_ADeadLeaderLeavesOnlyItsLagsUnknown(t *testing.T) {
 	d.Stop(2)
 	d.shows("/groups", "whole Empty 0 "+on[1]+" 6 6d", "at least 3 at least 3d", "none Empty 0 "+on[3]+" unknown unknown no answer")
 	d.shows("/group?name=none", "Lag in records unknown", "expired unread unknown", "The lag of 1 partition is unknown")
-	d.shows("/group?name=partly", "Lag in records at least 3", "a lag of at least 3 records")
+	d.shows("/group?name=partly", "Lag in records at least 3", "with at least 3 records left")
 }
 
 // With this many offsets, the cached snapshot keeps only totals, so the page must fetch the displayed rows again.

@@ -44,12 +44,12 @@ const (
 	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
 	// added after the last rebalance. It sets Records.
 	Undiscovered
-	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as MemberBehind.
+	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as ConsumerBehind.
 	StalledPartition
 	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields.
 	HotPartition
-	// MemberBehind means that a member was behind at its last commit. It sets Member, Records and BehindMs.
-	MemberBehind
+	// ConsumerBehind means that a consumer was behind at its last commit. It sets Records, BehindMs, and Member if it is one.
+	ConsumerBehind
 	// NoProgress means that records wait at unchanged committed offsets, and that nothing shows whether the owner is
 	// blocked or commits rarely. It sets the same fields.
 	NoProgress
@@ -200,6 +200,9 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	switch member := c.members[p.Member]; {
 	case isRefused, c.isExplained && (member != nil || g.State != "Stable"):
 	case member == nil && (len(g.Members) == 0 || g.State == "Stable") && g.hasOutsideReader(p):
+		if left > 0 && p.wasBehindAtCommit() {
+			c.add(p, Cause{Reason: ConsumerBehind, Records: left})
+		}
 	case len(g.Members) == 0:
 		c.add(p, Cause{Reason: NoMembers, Records: p.Lag - p.Expired()})
 	case left == 0:

@@ -36,7 +36,7 @@ func heldAt(stable, ageMs int64) func(*PartitionLag) {
 
 func TestGroup_Causes(t *testing.T) {
 	names := map[Reason]string{NoMembers: "nobody", OpenTransaction: "transaction", Rebalancing: "rebalancing", Unassigned: "unassigned",
-		MemberBehind: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent",
+		ConsumerBehind: "slow", ExpiredUnread: "expired", BeyondEnd: "beyond", NoCommit: "uncommitted", NoAnswer: "silent",
 		Undiscovered: "undiscovered"}
 	for _, c := range []struct {
 		name, state string
@@ -52,6 +52,7 @@ func TestGroup_Causes(t *testing.T) {
 		{"without members", "Empty", []PartitionLag{at(0, 90, unowned, young)}, 10, "nobody:10"},
 		{"with old event times", "Stable", []PartitionLag{at(0, 90, eventTime)}, 10, ""},
 		{"between two checkpoints", "Empty", []PartitionLag{at(0, 90, unowned, moving)}, 10, ""},
+		{"slow with assign", "Empty", []PartitionLag{at(0, 90, unowned, func(p *PartitionLag) { p.progress.IntervalMs = 1 })}, 10, "slow:10"},
 		{"read beside the members", "Stable", []PartitionLag{at(0, 90, unowned, moving)}, 10, ""},
 		{"expired in part", "Empty", []PartitionLag{at(0, 4, unowned)}, 96, "nobody:90 expired:6"},
 		{"expired as a whole", "Stable", []PartitionLag{at(0, 4, empty, ageless)}, 96, "expired:96"},

@@ -112,7 +112,10 @@ func (x *Explanation) explainWait(w clienthistory.Wait) {
 }
 
 func (x *Explanation) explainMemberLag(g *Group, c Cause) {
-	who := c.Member.label()
+	who := "A consumer that is no member"
+	if c.Member != nil {
+		who = c.Member.label()
+	}
 	switch c.Reason {
 	case StalledPartition, NoProgress:
 		x.Summary = fmt.Sprintf("%s is in the group, but has recently committed no progress in %s", who, PartitionsText(c.Places))
@@ -138,7 +141,7 @@ func (x *Explanation) explainMemberLag(g *Group, c Cause) {
 		}
 		x.Summary = fmt.Sprintf("%s is %s behind, and the oldest has waited for at least %s", who, units.Plural(c.Records, "record"),
 			units.Millis(waitedMs))
-		if len(g.Members) > 1 && !g.has(func(p PartitionLag) bool {
+		if c.Member != nil && len(g.Members) > 1 && !g.has(func(p PartitionLag) bool {
 			return p.Member != c.Member.Member && !p.IsIdle() && (p.BehindMs == Unknown || p.BehindMs >= NormalDelay.Milliseconds())
 		}) {
 			x.observe("No other member is behind.")

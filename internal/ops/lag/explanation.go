@@ -40,7 +40,7 @@ var reasonNames = map[Reason]string{
 	Undiscovered:           "not discovered",
 	StalledPartition:       "stalled partition",
 	HotPartition:           "hot partition",
-	MemberBehind:           "member behind",
+	ConsumerBehind:         "consumer behind",
 	NoProgress:             "no progress committed",
 	ExpiredUnread:          "expired unread",
 	MayHaveExpired:         "may have expired",
@@ -55,7 +55,7 @@ var reasonNames = map[Reason]string{
 // IsObservation reports whether the reason only states what was seen, so that a healthy application can have it too.
 func (r Reason) IsObservation() bool {
 	return slices.Contains([]Reason{NoMembers, OpenTransaction, PendingOffsets, PendingRevocation, Rebalancing, Unassigned, Undiscovered,
-		MemberBehind, NoProgress, NoShareState, NoCommit}, r)
+		ConsumerBehind, NoProgress, NoShareState, NoCommit}, r)
 }
 
 // String returns the name under which the manual lists the reason.
@@ -90,7 +90,7 @@ var remedies = map[Reason]string{
 		"now, check its log and the next record.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
 		"records over more keys, or process them faster.",
-	MemberBehind: "If the lag falls, the member is catching up. Otherwise it is slower than the producers, and more members " +
+	ConsumerBehind: "If the lag falls, the consumer is catching up. Otherwise it is slower than the producers, and more consumers " +
 		"help, up to one for each partition.",
 	ExpiredUnread: "Retention or DeleteRecords removed the records. The lag still includes them. The consumers resume according to " +
 		"auto.offset.reset. With latest, they also skip the remaining records.",
@@ -133,7 +133,7 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.Summary = "Members keep asking for rebalances: " + g.streakText(g.History.Rejoins)
 	case RebalanceHeldUp:
 		x.explainWait(g.History.Wait)
-	case StalledPartition, HotPartition, MemberBehind, NoProgress:
+	case StalledPartition, HotPartition, ConsumerBehind, NoProgress:
 		x.explainMemberLag(g, c)
 		x.observeAccess(g, c)
 	case NoMembers, Unassigned, NoCommit:
@@ -162,7 +162,7 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		if !g.IsLagWhole() {
 			records = "at least " + records
 		}
-		x.Summary = "The group has no members, and a lag of " + records
+		x.Summary = "The group has no members, with " + records + " left to read"
 		x.observeLastMove(g, c)
 	case OpenTransaction:
 		x.Summary = "An open transaction holds back " + records

@@ -86,7 +86,7 @@ func TestCauses_BlameAMemberOnlyWithEvidence(t *testing.T) {
 		"idle at the last commit":   {40, 3600, 50, "m", "no progress committed"},
 		"another member commits":    {55, 55, 1, "n", "no progress committed"},
 		"commits another partition": {55, 55, 1, "m", "stalled partition"},
-		"behind at its last commit": {300, 15, 15, "m", "member behind"},
+		"behind at its last commit": {300, 15, 15, "m", "consumer behind"},
 	} {
 		p, other := at(0, 90), at(1, 100)
 		p.BehindMs, p.WaitedMs, p.UnchangedMs = c.behind*1000, c.behind*1000, c.unchanged*1000
@@ -114,7 +114,7 @@ func TestCauses_NameADenialOnlyIfTheMemberNeedsTheTopic(t *testing.T) {
 		"never began":     {at(0, -1, unowned), restricted(denied), true, "consumer refused", "deny User:ann Read on topic t"},
 		"another owns it": {at(0, 100), restricted(denied), true, "", ""},
 		"has left it":     {at(0, 90, unowned), restricted(denied), false, "not assigned", "deny User:ann Read on topic t"},
-		"has a quota":     {at(0, 90, owned), restricted(limited), true, "member behind", "consumer_byte_rate=1024"},
+		"has a quota":     {at(0, 90, owned), restricted(limited), true, "consumer behind", "consumer_byte_rate=1024"},
 		"an ample quota":  {at(0, 90, owned, young), restricted(limited), true, "", ""},
 		"may not look":    {at(0, 90, unchanged), history.Access{HidesACLs: true}, true, "no progress committed", "was not checked"},
 	} {

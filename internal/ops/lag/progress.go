@@ -52,6 +52,11 @@ func (p PartitionLag) hasWaited(ms int64) bool {
 	return p.hasReadableRecord() && min(p.UnchangedMs, p.WaitedMs) >= max(ms, 1)
 }
 
+// wasBehindAtCommit reports whether the next record had already waited when the offset last changed.
+func (p PartitionLag) wasBehindAtCommit() bool {
+	return p.UnchangedMs > 0 && p.WaitedMs-p.UnchangedMs >= stallAge.Milliseconds()
+}
+
 func (p PartitionLag) hasReadableRecord() bool {
 	waitsForTransaction := p.IsHeld() && p.Committed == p.Stable
 	return p.Lag > 0 && p.Committed >= p.Start && !waitsForTransaction
@@ -61,14 +66,13 @@ func (p PartitionLag) hasReadableRecord() bool {
 // the owner is behind.
 func (c *causeCollector) ownerReason(p PartitionLag) (reason Reason, ok bool) {
 	stallMs := stallAge.Milliseconds()
-	wasBehindAtCommit := p.UnchangedMs > 0 && p.WaitedMs-p.UnchangedMs >= stallMs
 	switch {
 	case !p.isMoving() && c.isSettled && p.hasWaited(c.progressAgeMs[p.Member]+stallMs):
 		return StalledPartition, true
 	case !p.isMoving() && p.hasReadableRecord() && min(p.UnchangedMs, p.BehindMs) >= stallMs:
 		return NoProgress, true
 	case p.Hot != nil:
-		return HotPartition, wasBehindAtCommit
+		return HotPartition, p.wasBehindAtCommit()
 	}
-	return MemberBehind, wasBehindAtCommit
+	return ConsumerBehind, p.wasBehindAtCommit()
 }

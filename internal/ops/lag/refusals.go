@@ -126,6 +126,7 @@ func (x *Explanation) observeAccess(g *Group, c Cause) {
 		return
 	}
 	access, topics, shown := g.History.Access, map[string]bool{}, 0
+	isReading := c.Member != nil || c.Reason == ConsumerBehind
 	for _, p := range c.Places {
 		topics[p.Topic] = true
 	}
@@ -138,15 +139,15 @@ func (x *Explanation) observeAccess(g *Group, c Cause) {
 			x.observeDenial(r)
 			x.Remedy, shown = grantRemedy, shown+1
 		}
-		if c.Member != nil && len(r.Quotas) > 0 {
+		if isReading && len(r.Quotas) > 0 {
 			x.observeQuotas(r)
 		}
 	}
 	switch {
 	case access.HidesACLs:
 		x.observe("Whether the ACLs refuse the consumers was not checked, because you lack Describe on the cluster.")
-	case access.HidesQuotas && c.Member != nil:
-		x.observe("Whether a quota limits the member was not checked, because you lack DescribeConfigs on the cluster.")
+	case access.HidesQuotas && isReading:
+		x.observe("Whether a quota limits the consumer was not checked, because you lack DescribeConfigs on the cluster.")
 	}
 }
 
@@ -155,6 +156,6 @@ func (x *Explanation) observeQuotas(r clienthistory.Restriction) {
 		x.observe("A quota limits this client of %s: %s=%s.", display.Clean(r.User), display.Clean(q.Name),
 			strconv.FormatFloat(q.Limit, 'f', -1, 64))
 	}
-	x.Remedy = "If the list of quotas shows the member as throttled, raise its quota. " + x.Remedy
+	x.Remedy = "If the list of quotas shows the consumer as throttled, raise its quota. " + x.Remedy
 	x.suggest(shell.Holdfast("quota list"))
 }

@@ -102,7 +102,7 @@ func (t *Transaction) CommandLine(words string, exactly bool) shell.Command {
 
 // AbortLoss says what an abort of a transaction would lose.
 const AbortLoss = "An abort discards the records and offsets that the transaction has written. Most applications write them again.\n" +
-	"A job that is between its checkpoint and its commit does not, and loses them, even if it has stopped there.\n" +
+	"A job that runs or has stopped between its checkpoint and its commit counts them as written, so it loses them.\n" +
 	"Flink works that way: restart it from its checkpoint before the timeout, and never abort its transactions."
 
 // Advice tells the operator how the transaction will end, or how to end it. `several` is true if its transactional

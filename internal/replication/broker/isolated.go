@@ -14,3 +14,6 @@ func (b *Broker) Isolate(isolated bool) {
 	b.mu.Unlock()
 	b.poke()
 }
+
+// IsIsolated reports whether this broker is cut off from the controller, so that its metadata may be outdated.
+func (b *Broker) IsIsolated() bool { return b.isolated.Load() }

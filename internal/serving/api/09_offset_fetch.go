@@ -12,6 +12,7 @@ package api
 //     RequireStable.
 //   - Where the group may have offsets of a topic that has just been undeleted, the controller is asked first. Without
 //     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
+//   - A broker that the metadata names as the coordinator answers COORDINATOR_LOAD_IN_PROGRESS, also before its log is open.
 //   - An offset in a deleted topic that can come back is told while no topic has the name: see guardKept.
 
 import (
@@ -69,6 +70,10 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
 		for i, p := range parts {
+			// After NOT_COORDINATOR, a consumer of librdkafka that uses assign() never asks again.
+			if p.Code == kafka.ErrNotCoordinator && a.isNamedCoordinator(names[i]) {
+				p.Code = kafka.ErrCoordinatorLoadInProgress
+			}
 			groups[i] = a.fetchedGroup(r, &q.Groups[i], p)
 			begins[i].apply(groups[i].Topics)
 			if !starts[i].apply(groups[i].Topics) {
@@ -83,6 +88,12 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		}
 		return &wire.OffsetFetchResponse{Groups: groups}
 	}, tickets...)
+}
+
+// isNamedCoordinator reports whether FindCoordinator names this broker for a group, by metadata that is not known to be outdated.
+func (a *API) isNamedCoordinator(group string) bool {
+	t := a.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
+	return t != nil && t.Partitions[groupsvc.PartitionOf(group, len(t.Partitions))].Leader == a.o.Self && !a.o.Broker.IsIsolated()
 }
 
 // singleGroup is the request of versions below 8 in the form of later ones.

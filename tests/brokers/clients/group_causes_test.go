@@ -95,8 +95,9 @@ func TestGroupCauses_FollowFromOffsetsAndNotFromTimestamps(t *testing.T) {
 			"checkpoints":    {topic: "old", assigns: true, pause: 2 * time.Minute},
 			"event times":    {topic: "old", pause: 5 * time.Second},
 			"once a minute":  {topic: "old", pause: time.Minute},
-			"slow":           {topic: "now", pause: 10 * time.Second, records: 1, want: "member behind"},
-			"slow, old":      {topic: "old", pause: 10 * time.Second, records: 1, want: "member behind"},
+			"slow":           {topic: "now", pause: 10 * time.Second, records: 1, want: "consumer behind"},
+			"slow, old":      {topic: "old", pause: 10 * time.Second, records: 1, want: "consumer behind"},
+			"slow, assigns":  {topic: "old", assigns: true, pause: 10 * time.Second, records: 1, want: "consumer behind"},
 			"blocked":        {topic: "old", pause: 5 * time.Second, rounds: 3, want: "no progress committed"},
 			"assigns, ended": {topic: "now", assigns: true, pause: 5 * time.Second, rounds: 3, want: "no members"},
 		}

@@ -39,7 +39,7 @@ func TestPlans_FromATopicToItsDeletion(t *testing.T) {
 	p.ClickText(".sidebar a", "Groups")
 	p.Await("#groups", "no members")
 	p.ClickText("#groups a", "<img src=x")
-	p.Await("#group", "a lag of 2 records")
+	p.Await("#group", "with 2 records left")
 
 	p.ClickText("a", "Reset offsets")
 	p.Click("input[value=end]")

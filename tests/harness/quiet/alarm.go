@@ -50,7 +50,7 @@ var temporaryData = Allowance{Source: Health, Codes: []string{"temporary-directo
 
 // observations are the causes of lag that a healthy application can have.
 var observations = Allowance{Source: Groups, Reason: "the cause says what was seen, and blames nobody",
-	Codes: []string{"no members", "member behind", "no progress committed", "nothing committed", "not begun", "open transaction",
+	Codes: []string{"no members", "consumer behind", "no progress committed", "nothing committed", "not begun", "open transaction",
 		"pending offsets", "rebalancing", "revocation pending", "not assigned", "not discovered"}}
 
 const outageReason = "the test has stopped a broker"

@@ -1,0 +1,44 @@
+package clients_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/polling"
+)
+
+// The first FindCoordinator creates __consumer_offsets. A second one is answered at once, while the logs are being created.
+func TestOffsetFetch_ANamedCoordinatorNeverDeniesIt(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 11803})
+		f.CreateTopic(f.Client(), "orders", 1, 1)
+		f.Brokers[0].SlowDisk(20 * time.Millisecond)
+		first, second := f.Dial(f.Brokers[0]), f.Dial(f.Brokers[0])
+		defer first.Close()
+		defer second.Close()
+		created := make(chan struct{})
+		go func() {
+			defer close(created)
+			brokertest.RoundTrip[*kmsg.FindCoordinatorResponse](first, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "a"})
+		}()
+		time.Sleep(time.Millisecond)
+		polling.Within(time.Minute).Until(t, "the broker has the topic", func() bool {
+			q := &kmsg.MetadataRequest{Version: 4, Topics: []kmsg.MetadataRequestTopic{{Topic: new(kafka.OffsetsTopic)}}}
+			return len(brokertest.RoundTrip[*kmsg.MetadataResponse](second, q).Topics[0].Partitions) > 0
+		})
+		codes := map[kafka.ErrorCode]bool{}
+		polling.Within(time.Minute).Until(t, "the offsets are fetched", func() bool {
+			_, code := second.Offset("b", "orders", false)
+			codes[code] = true
+			return code == kafka.ErrNone
+		})
+		<-created
+		if len(codes) != 2 || !codes[kafka.ErrCoordinatorLoadInProgress] {
+			t.Errorf("the answers were %v, want only COORDINATOR_LOAD_IN_PROGRESS before the offsets", codes)
+		}
+	})
+}
