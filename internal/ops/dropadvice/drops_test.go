@@ -154,3 +154,14 @@ func TestAcceptCommand_IsTheNarrowest(t *testing.T) {
 		}
 	}
 }
+
+// `group resend` writes its ledger with acks=all and without idempotence, and no flag changes that.
+func TestExplain_GivesNoAdviceThatOwnCommandsCannotFollow(t *testing.T) {
+	for id, want := range map[string]int{"holdfast": 0, "app": 1} {
+		p := producer("User:a", id)
+		p.Software, p.Delivery = "kgo", drop.AcksAll
+		if got := explained(p).Problems; len(got) != want {
+			t.Errorf("%s: %+v", id, got)
+		}
+	}
+}

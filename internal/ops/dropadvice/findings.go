@@ -125,8 +125,10 @@ func (d clientAdvice) risks(p *drop.Producer) (all []finding.Finding) {
 			"with acks=1 a retry can store a record twice, and under acks.policy=allow or warn a leader that stops can lose one",
 			d.delivery)
 	case drop.AcksAll:
-		add(finding.NoIdempotence, "without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
-			d.delivery)
+		if d != ownCommands { // They use acks=all without idempotence only for a single send, whose outcome they report.
+			add(finding.NoIdempotence, "without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
+				d.delivery)
+		}
 	case drop.Idempotent, drop.Transactional:
 	}
 	if p.Unknown > 0 {

@@ -79,7 +79,10 @@ func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 	cl := newClient(t, here.Addr())
 	input, program = writeWords(t, here.Addr(), &steps), start(here.Addr())
 	awaitCounts(t, cl, program, steps.Load()+10)
-	defer quiet.Watch(t, here.Places).End()
+	const purged = "Streams has purged records of its repartition topic before the mirror had copied them, so the mirror does lack them"
+	defer quiet.Watch(t, here.Places,
+		quiet.Allowance{Source: quiet.Health, Codes: []string{"mirror-missed-records"}, Matching: "-repartition", Reason: purged},
+		quiet.Allowance{Source: quiet.Doctor, Codes: []string{"mirror-differs"}, Matching: "-repartition", Reason: purged}).End()
 	input.finish(t)
 	awaitCounts(t, cl, program, steps.Load())
 	sites.Await(t, "it has read all", func() error { return hasReadAll(t, cl, counter, words) })
