@@ -372,3 +372,44 @@ func TestRepeated_NoChecksumIsStoredBelowItsLevel(t *testing.T) {
 		t.Errorf("the file of checksums: %v", err)
 	}
 }
+
+// A replica that begins at the log start copies neither the gap nor the list of what was declared lost.
+func TestRepeated_ALaterReplicaGetsNoChecksumOfALostBatch(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	a.dir.AllowChecksums()
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	a.flush()
+	a.Log().NoteGivenUp(log.Losses{{From: 0, To: 1}}, "")
+	a.trim(1)
+	c.catchUp(b)
+	c.elect(b, b)
+	b.send(sent{value: "x"}).want(kafka.ErrUnknownProducerID)
+}
+
+// With the log start inside the first segment, only that segment's window has the producers of the deleted ones.
+func TestRepeated_TheWindowOfTheFirstSegmentIsKept(t *testing.T) {
+	c := newCluster(t, "A", 1)
+	a := c.nodes[0]
+	a.dir.AllowChecksums()
+	c.elect(a, a)
+	a.send(sent{value: "x"})
+	for i := range 7 {
+		c.must(a.Log().Roll())
+		for range 2 {
+			others := record.NewBuilder(record.Options{})
+			others.Append(1000, nil, nil)
+			data, err := others.Build(nil)
+			c.must(err)
+			a.Append(partition.AppendRequest{Records: data})
+		}
+		if a.flush(); i == 0 {
+			a.trim(2)
+		}
+		c.must(a.dir.Checkpoint(t.Context()))
+	}
+	if _, err := a.ground.FS.Stat("/data/t-0/00000000000000000001.window"); err != nil {
+		t.Error(err)
+	}
+}

@@ -29,11 +29,14 @@ func (l *Log) producersToEncodeLocked() *producer.Table {
 func (l *Log) StoresChecksums() bool { return l.mayStoreChecksums != nil && l.mayStoreChecksums() }
 
 // ProducersBelow returns the encoded producer state for a replica whose log begins at the offset `start`, or nil if there is
-// none. The replica passes it to InheritProducers.
+// none. The replica passes it to InheritProducers. It will not learn what was declared lost below `start`, so it gets no
+// checksum that could confirm the retry of such a batch.
 func (l *Log) ProducersBelow(start kafka.Offset) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return encodeUnlessEmpty(l.producersToEncodeLocked().Below(start))
+	below := l.producersToEncodeLocked().Below(start)
+	below.ForgetChecksums(l.hasGivenUpLocked)
+	return encodeUnlessEmpty(below)
 }
 
 // CompactedChecksums returns the encoded checksums of the remembered batches in [from, to) that compaction may have changed,
@@ -94,7 +97,14 @@ func (l *Log) adoptChecksumsLocked() {
 // storeChecksums makes the file hold the checksums of the remembered batches below the offset `end`, and the inherited ones.
 // The caller must hold the log's turn lock.
 func (l *Log) storeChecksums(end kafka.Offset) error {
+	stored, err := l.readChecksums()
+	if err != nil {
+		return err
+	}
 	l.mu.Lock()
+	if stored != nil { // The file may have been unreadable when the table was rebuilt.
+		l.mu.table.AdoptChecksums(stored)
+	}
 	all := l.mu.table.Checksums(0, end)
 	if l.mu.inheritedChecksums != nil {
 		all.AddChecksums(l.mu.inheritedChecksums)
@@ -104,8 +114,7 @@ func (l *Log) storeChecksums(end kafka.Offset) error {
 	if encoded == nil {
 		return nil
 	}
-	var err error
-	if stored := l.readChecksums(); stored != nil && bytes.Equal(stored.EncodeWindow(), encoded) {
+	if stored != nil && bytes.Equal(stored.EncodeWindow(), encoded) {
 		err = l.fsys.SyncDir(l.dir) // The process may have ended just after it had renamed the file.
 	} else {
 		err = vfs.WriteFile(l.fsys, l.checksumsPath(), encoded)
@@ -118,37 +127,38 @@ func (l *Log) storeChecksums(end kafka.Offset) error {
 
 func (l *Log) checksumsPath() string { return path.Join(l.dir, logfile.NameChecksums) }
 
-// readChecksums returns the content of the file, or nil if it is missing or unreadable. Retries that needed it are then
-// refused.
-func (l *Log) readChecksums() *producer.Table {
+// readChecksums returns the content of the file, or nil if it is missing or corrupt. Retries that needed it are then refused.
+// It fails only for lack of a file descriptor, which passes.
+func (l *Log) readChecksums() (stored *producer.Table, _ error) {
 	encoded, err := vfs.ReadSmall(l.fsys, l.checksumsPath(), logfile.WindowTableMax)
-	if err != nil {
-		return nil
+	if harmless(err) && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("read the checksums of compacted batches: %w", err)
 	}
-	stored, err := producer.DecodeWindow(encoded, 0)
-	if err != nil {
-		return nil
+	if err == nil {
+		if table, err := producer.DecodeWindow(encoded, 0); err == nil {
+			stored = table
+		}
 	}
-	return stored
+	return stored, nil
 }
 
-// restoreChecksums completes a table that was rebuilt from the log's batches.
+// restoreChecksums completes a table that was rebuilt from the log's batches. If it cannot, storeChecksums does that later.
 func (l *Log) restoreChecksums(table *producer.Table) {
 	if !table.LacksChecksums() {
 		return
 	}
-	if stored := l.readChecksums(); stored != nil {
+	if stored, _ := l.readChecksums(); stored != nil {
 		table.AdoptChecksums(stored)
 	}
 }
 
 // forgetChecksumsAbove removes the file if it names batches at or above the offset `end`, whose offsets other batches will
-// get after a truncation.
+// get after a truncation, or if it cannot be read.
 func (l *Log) forgetChecksumsAbove(end kafka.Offset) error {
 	l.mu.Lock()
 	l.mu.inheritedChecksums = nil
 	l.mu.Unlock()
-	if stored := l.readChecksums(); stored == nil || stored.End() <= end {
+	if stored, err := l.readChecksums(); err == nil && (stored == nil || stored.End() <= end) {
 		return nil
 	}
 	if err := l.fsys.Remove(l.checksumsPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -38,6 +38,10 @@ func (l *Log) GivenUp() []GivenUp {
 func (l *Log) HasGivenUp(from, to kafka.Offset) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.hasGivenUpLocked(from, to)
+}
+
+func (l *Log) hasGivenUpLocked(from, to kafka.Offset) bool {
 	return slices.ContainsFunc(l.mu.given, func(w logfile.Waiver) bool { return w.From < to && from < w.To })
 }
 

@@ -140,14 +140,13 @@ func (l *Log) pruneWindows() error {
 	for i, s := range l.mu.segments {
 		bases[i] = s.base
 	}
-	start := l.mu.start
 	l.mu.Unlock()
 	keep := func(list []kafka.Offset, i int) bool {
 		if len(list)-i <= windowsKept {
 			return true
 		}
 		_, atBase := slices.BinarySearch(bases, list[i])
-		return atBase && list[i] >= start
+		return atBase // Even below the log start, because only the first one has the producers of deleted segments.
 	}
 	var err error
 	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, keep); err != nil {

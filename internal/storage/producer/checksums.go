@@ -25,6 +25,17 @@ func (t *Table) LacksChecksums() bool {
 	return false
 }
 
+// ForgetChecksums makes the checksum unknown of each remembered batch for whose offsets [from, to) `isLost` returns true.
+func (t *Table) ForgetChecksums(isLost func(from, to kafka.Offset) bool) {
+	for e := t.first; e != nil; e = e.next {
+		for i := range e.count {
+			if b := e.batch(i); isLost(b.baseOffset(), b.lastOffset+1) {
+				b.checksum = checksum{}
+			}
+		}
+	}
+}
+
 // Checksums returns a table of the remembered batches whose checksums are known, and whose last offsets are in [from, to).
 // It ends after its last batch, and is only for AdoptChecksums, AddChecksums and EncodeWindow.
 func (t *Table) Checksums(from, to kafka.Offset) *Table {
