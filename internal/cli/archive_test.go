@@ -165,7 +165,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 		"the offsets of 1 group", "nothing was changed")
 	a.archive(then).want(t, 2, "This restores 1 topic", "--yes")
 	a.run("topic describe before").want(t, 1)
-	a.archive(then+" -y").want(t, 0, "Restore 1 is done: 1 topic", "wait for 1d", "topic alter TOPIC --set retention.ms=MS")
+	a.archive(then+" -y").want(t, 0, "Restore 1 is done: 1 topic", "wait for 1d", "ends that wait, even if records are still unread")
 	a.has("before", numbered(0, 10))
 	a.produce("before", "new\n").want(t, 0)
 	a.run(`consume before -g billing -n 7 -f %v\n`).want(t, 0).prints(t, numbered(4, 10)+"new\n")

@@ -27,7 +27,7 @@ func TestGroupDescribe_NamesTheTransactionWithPendingOffsets(t *testing.T) {
 		answer, err := q.RequestWith(t.Context(), cl)
 		return err == nil && answer.Topics[0].Partitions[0].ErrorCode == 0
 	})
-	b.run("", "group describe g").want(t, 0, "Pending offsets: transaction stalled (Ongoing) for ", "begin with in-1 wait")
+	b.run("", "group describe g").want(t, 0, "Pending offsets: transaction stalled (Ongoing) for ", "newly assigned in-1 waits")
 	b.run("", "group describe g -O json").want(t, 0, `"pending_offsets"`, `"stalled"`)
 	if out := b.run("", "group describe other").want(t, 0).out; strings.Contains(out, "Pending") {
 		t.Errorf("another group:\n%s", out)

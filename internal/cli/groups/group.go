@@ -162,9 +162,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			if err := a.printGroup(g, wide); err != nil {
 				return err
 			}
-			if !g.IsShare() {
-				fmt.Fprint(a.Streams.Out, eventsText(g.History, wide), causesText(g))
-			}
+			fmt.Fprint(a.Streams.Out, eventsText(g.History, wide), causesText(g))
 			if err := a.printMissed(g); err != nil {
 				return err
 			}
@@ -216,6 +214,9 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 	out := a.Streams.Out
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
 		display.Clean(g.Group), g.State, display.Clean(display.Dash(g.Assignor)), g.Coordinator, len(g.Members))
+	if ageMs, ok := g.OutsideCommit(); ok && g.Lag > 0 {
+		fmt.Fprintf(out, "Last progress:   %s ago, by a client that is no member, as with assign()\n", units.Millis(ageMs))
+	}
 	fmt.Fprintf(out, "Lag:             %s\n", lagText(g))
 	if g.Type == lag.Consumer {
 		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
@@ -223,7 +224,7 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		fmt.Fprintln(out, "Protocol:        classic")
 	}
 	if g.Unread > 0 {
-		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
+		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group committed them\n", g.Unread)
 	}
 	if g.Unlisted > 0 {
 		fmt.Fprintf(out, "Not listed:      %d more assigned partition(s) that do not exist, or that you may not see\n", g.Unlisted)

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,22 +15,26 @@ import (
 // eventsShown is how many of a group's events `group describe` prints without -O wide.
 const eventsShown = 5
 
-// addExplanations puts the causes of the consumer groups' lags into words, for the JSON output.
+// addExplanations puts the causes of the groups' lags into words, for the JSON output.
 func addExplanations(list []lag.Group) {
 	for i := range list {
-		if g := &list[i]; !g.IsShare() {
-			for _, c := range g.Causes() {
-				g.Explanations = append(g.Explanations, g.ExplainCause(c))
-			}
+		g := &list[i]
+		for _, c := range explained(g, g.Causes()) {
+			g.Explanations = append(g.Explanations, g.ExplainCause(c))
 		}
 	}
 }
 
-// causesText formats why a consumer group lags, with the evidence and the remedy of each cause.
+// explained returns the causes to put into words. The summary of a share group has all of them but a refusal.
+func explained(g *lag.Group, causes []lag.Cause) []lag.Cause {
+	return slices.DeleteFunc(causes, func(c lag.Cause) bool { return g.IsShare() && c.Reason != lag.ConsumerRefused })
+}
+
+// causesText formats why a group lags, with the evidence and the remedy of each cause.
 func causesText(g lag.Group) string {
 	var b strings.Builder
 	causes, more := g.ShownCauses()
-	for _, c := range causes {
+	for _, c := range explained(&g, causes) {
 		x := g.ExplainCause(c)
 		fmt.Fprintf(&b, "\nCause: %s\n  %s.\n", x.Name, x.Summary)
 		for _, line := range x.Evidence {
@@ -43,7 +48,7 @@ func causesText(g lag.Group) string {
 			fmt.Fprintf(&b, "    %s\n", line)
 		}
 	}
-	if more > 0 {
+	if more > 0 && !g.IsShare() {
 		fmt.Fprintf(&b, "\n-O json lists %s of these kinds.\n", units.Plural(more, "more cause"))
 	}
 	return b.String()

@@ -101,8 +101,11 @@ func (a *app) warnOfFailedLookups(gaps []lag.FailedLookup) (isPartial bool) {
 // warnOfUnknownLag prints warnings that name the groups whose lag, in records or in time, is unknown because
 // partition leaders did not reply. It reports whether there are such groups.
 func (a *app) warnOfUnknownLag(list []lag.Group) (isPartial bool) {
-	var noLag, noAge []string
+	var noLag, noAge, noRead []string
 	for i := range list {
+		if list[i].HasUnreadable() && !list[i].IsShare() {
+			noRead = append(noRead, display.Clean(list[i].Group))
+		}
 		switch lags, ages := list[i].Unanswered(); {
 		case lags > 0:
 			noLag = append(noLag, display.Clean(list[i].Group))
@@ -117,6 +120,10 @@ func (a *app) warnOfUnknownLag(list []lag.Group) (isPartial bool) {
 	if len(noAge) > 0 {
 		a.Talk("warning: BEHIND of %d of %d group(s) is unknown, as leaders have not sent their next records in time: %s",
 			len(noAge), len(list), display.SomeNames(noAge))
+	}
+	if len(noRead) > 0 {
+		a.Talk("warning: you lack Read on a topic of %s, so it was not checked whether consumers are behind or stalled there",
+			display.SomeNames(noRead))
 	}
 	return len(noLag)+len(noAge) > 0
 }

@@ -78,6 +78,18 @@ func TestGroupPage_NamesWhatTheBrokersRefuse(t *testing.T) {
 			})
 		}
 	}
+	t.Run("share-topic", func(t *testing.T) { shareTopicDenied(fixture{all.Cluster, t, all.b}, "jobs") })
+}
+
+func shareTopicDenied(d fixture, name string) {
+	d.topic(name)
+	d.AddUser(name)
+	d.grant(readACL(name, kadm.NewACLs().Topics(name).Groups(name)))
+	d.client(kgo.SASL(scram.Auth{User: name, Pass: consoletest.Password}.AsSha256Mechanism()), kgo.ClientID("app"),
+		kgo.ShareGroup(name), kgo.ConsumeTopics(name))
+	d.shows("/group?name="+name, "Stable")
+	d.revoke(readACL(name, kadm.NewACLs().Topics(name)))
+	d.shows("/group?name="+name, "The ACLs deny User:"+name+" Read on topic "+name)
 }
 
 func topicDenied(d fixture, name string, _ *kgo.Client) {

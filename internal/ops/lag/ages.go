@@ -39,12 +39,13 @@ const (
 // same committed offset share one probe.
 type probe struct {
 	TopicPartition
-	route      route
-	next, end  int64
-	localStart int64 // localStart is the first offset on the leader's disk, or 0 if it was not looked up.
-	outcome    outcome
-	found      int64     // found is the offset of the record that was found.
-	at         time.Time // at is the timestamp of the record that was found, or zero if the record has none.
+	route           route
+	next, end       int64
+	localStart      int64 // localStart is the first offset on the leader's disk, or 0 if it was not looked up.
+	outcome         outcome
+	found           int64     // found is the offset of the record that was found.
+	isTransactional bool      // isTransactional is true if that record belongs to a transaction.
+	at              time.Time // at is the timestamp of the record that was found, or zero if the record has none.
 }
 
 type outcome uint8
@@ -98,10 +99,12 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 		p.avoidsStore = probe.localStart > p.Start
 		switch probe.outcome {
 		case hasRecord:
-			p.BehindMs, p.nextRecord = probe.age(p.asOf), probe.found
+			p.BehindMs, p.nextRecord, p.mayBeAborted = probe.age(p.asOf), probe.found, probe.isTransactional
 			p.applyArrival()
 		case onlyMarkers:
 			p.Lag = 0
+		case forbidden:
+			p.isUnreadable = true
 		case searching, refused:
 			p.lacksAge = true
 		}
@@ -171,7 +174,8 @@ func (s Source) readable(ctx context.Context, positions []*PartitionLag) []*Part
 	m, _ := s.admin().Metadata(kadm.WithAuthorizedOps(ctx), slices.Collect(maps.Keys(topics))...)
 	return slices.DeleteFunc(positions, func(p *PartitionLag) bool {
 		allowed := m.Topics[p.Topic].AuthorizedOperations
-		return slices.Contains(allowed, kadm.OpDescribe) && !slices.Contains(allowed, kadm.OpRead)
+		p.isUnreadable = slices.Contains(allowed, kadm.OpDescribe) && !slices.Contains(allowed, kadm.OpRead)
+		return p.isUnreadable
 	})
 }
 
@@ -327,6 +331,7 @@ func (q *probeQueue) takeBatch(part kmsg.FetchResponseTopicPartition, d kgo.Deco
 	for _, r := range batch.Records {
 		for len(*q) > 0 && (*q)[0].next <= r.Offset && !r.Attrs.IsControl() {
 			(*q)[0].found, (*q)[0].at = r.Offset, timeOf(r, part.RecordBatches)
+			(*q)[0].isTransactional = r.Attrs.IsTransactional()
 			q.pop(hasRecord)
 		}
 	}

@@ -175,6 +175,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		return
 	}
 	switch {
+	case p.isHidden:
 	case p.hasFailed():
 		c.add(p, Cause{Reason: NoAnswer})
 	case p.End >= 0 && p.Committed > p.End:

@@ -92,7 +92,11 @@ func (x *Explanation) observeLastMove(g *Group, c Cause) {
 }
 
 func readCommand(p PartitionLag, records int64) shell.Command {
-	return shell.Holdfast("consume", p.Topic).With("-p", p.Partition, "-o", max(p.Committed, p.Start), "-n", records, "-O", "jsonl")
+	c := shell.Holdfast("consume", p.Topic).With("-p", p.Partition, "-o", max(p.Committed, p.Start), "-n", records, "-O", "jsonl")
+	if p.mayBeAborted {
+		return c.With("--read-committed")
+	}
+	return c
 }
 
 func (x *Explanation) explainWait(w clienthistory.Wait) {

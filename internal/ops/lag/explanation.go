@@ -187,7 +187,7 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 	case Undiscovered:
 		x.Summary = "The members read the topic, but not its partitions with " + units.Plural(c.Records, "unread record")
 	case ExpiredUnread:
-		x.Summary = "Expired unread: " + units.Plural(c.Records, "offset") + " deleted before the group read them"
+		x.Summary = "Expired unread: " + units.Plural(c.Records, "offset") + " deleted before the group committed them"
 	case BeyondEnd:
 		x.Summary = "The group has committed offsets beyond the end of " + partitions
 	case NoCommit:

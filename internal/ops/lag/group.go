@@ -135,6 +135,10 @@ type PartitionLag struct {
 	progress clienthistory.Progress
 	// nextRecord is the offset of the oldest unconsumed record, which may follow transaction markers. FindAges sets it.
 	nextRecord int64
+	// mayBeAborted is true if that record is transactional, so that a read_committed consumer may never see it.
+	mayBeAborted bool
+	// isUnreadable is true if BehindMs is unknown because the user may not read the topic.
+	isUnreadable bool
 	// isCommitPending is true if the log starts after Committed, but a transaction is about to replace that offset.
 	isCommitPending bool
 	// asOf is when the committed offset was fetched. Ages are measured at that time, because the group may have
@@ -349,6 +353,11 @@ func (g *Group) Unanswered() (lags, ages int) {
 		}
 	}
 	return lags, ages
+}
+
+// HasUnreadable reports whether a lag could not be examined, because the user may not read the topic.
+func (g *Group) HasUnreadable() bool {
+	return g.has(func(p PartitionLag) bool { return p.isUnreadable })
 }
 
 // IsDenied reports whether err is an authorization failure.

@@ -22,12 +22,18 @@ func (s Source) FindHistory(ctx context.Context, list []Group) []FailedLookup {
 }
 
 func (g *Group) applyHistory(encoded []byte) error {
-	if len(encoded) == 0 || g.IsShare() {
+	if len(encoded) == 0 {
 		return nil
 	}
 	var r clienthistory.Report
 	if err := json.Unmarshal(encoded, &r); err != nil {
 		return fmt.Errorf("the coordinator's history of the group cannot be read: %w", err)
+	}
+	if g.IsShare() { // Its history has nothing but refusals and restrictions.
+		if len(r.Events)+len(r.Access.Restrictions) > 0 {
+			g.History = &r
+		}
+		return nil
 	}
 	for i := range g.Offsets {
 		p := &g.Offsets[i]

@@ -47,9 +47,20 @@ func (g *Group) hasOutsideReader(p PartitionLag) bool {
 		clienthistory.Event.IsDeparture))
 }
 
-// hasWaited reports whether the committed offset has been unchanged, with a readable record after it, for so long.
+// OutsideCommit reports whether a group without members has offsets that move, and how long ago the last one did.
+func (g *Group) OutsideCommit() (ageMs int64, ok bool) {
+	for _, p := range g.Offsets {
+		if len(g.Members) == 0 && g.hasOutsideReader(p) && (!ok || p.UnchangedMs < ageMs) {
+			ageMs, ok = p.UnchangedMs, true
+		}
+	}
+	return ageMs, ok
+}
+
+// hasWaited reports whether the committed offset has been unchanged, with a readable record after it, for so long. Many
+// clients never commit past aborted records, so a transactional record does not count.
 func (p PartitionLag) hasWaited(ms int64) bool {
-	return p.hasReadableRecord() && min(p.UnchangedMs, p.WaitedMs) >= max(ms, 1)
+	return p.hasReadableRecord() && !p.mayBeAborted && min(p.UnchangedMs, p.WaitedMs) >= max(ms, 1)
 }
 
 // wasBehindAtCommit reports whether the next record had already waited when the offset last changed.

@@ -28,10 +28,13 @@ func (g *Group) refusedCause() (c Cause, ok bool) {
 		}
 	}
 	for _, r := range g.History.Access.Restrictions {
-		if !slices.ContainsFunc(g.Members, func(m Member) bool { return isClient(r, m.Client, m.Host) }) {
+		switch {
+		case len(members) > 0:
+			r.DeniedTopics = g.topicsNeeded(r)
+		case len(c.Events) == 0: // The last consumer may have been retired, or may run as another user next time.
 			continue
 		}
-		if r.DeniedTopics = g.topicsNeeded(r); r.IsGroupDenied || len(r.DeniedTopics) > 0 {
+		if r.IsGroupDenied || len(r.DeniedTopics) > 0 {
 			c.denials = append(c.denials, r)
 		}
 	}
@@ -59,6 +62,13 @@ func (g *Group) topicsNeeded(r clienthistory.Restriction) []string {
 	for _, p := range g.Offsets {
 		if p.Member != "" && isDenied(r, p.Topic) {
 			isOwned[p.Topic], isOwn[p.Topic] = true, isOwn[p.Topic] || isClient(r, p.Client, p.Host)
+		}
+	}
+	for _, m := range g.Members {
+		if isClient(r, m.Client, m.Host) {
+			for _, topic := range m.Topics { // In a share group, every subscriber reads.
+				isOwn[topic] = true
+			}
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(r.DeniedTopics), func(topic string) bool {

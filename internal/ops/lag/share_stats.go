@@ -213,7 +213,7 @@ func (c *causeCollector) addShareCauses(g *Group, p PartitionLag) {
 		c.add(p, Cause{Reason: NoAnswer})
 	case p.Queue == nil && p.isUncounted():
 		c.add(p, Cause{Reason: NoShareState})
-	case p.Lag <= 0:
+	case p.Lag <= 0, c.isRefused, c.denied[p.Topic]:
 	case len(g.Members) == 0:
 		c.add(p, Cause{Reason: NoMembers, Records: p.Lag})
 	case g.WaitsForTransactions() && p.IsHeld() && p.BehindMs >= NormalDelay.Milliseconds() && p.StableLag < p.Lag:

@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -156,8 +158,17 @@ func (b *Broker) tellDamage(ctx context.Context) (again bool) {
 // are well.
 func (b *Broker) repairAll(ctx context.Context, image *meta.Image, changed map[kafka.TopicID]struct{}) {
 	b.mu.Lock()
+	before := slices.Collect(maps.Keys(b.mu.damaged))
 	ready, news := b.mu.damaged.Reconcile(b.o.Self, image)
+	// A replica that may lead again needs an assignment, even if the controller has not changed its partition.
+	well := slices.DeleteFunc(before, func(id kafka.TopicIDPartition) bool { return b.mu.damaged[id] != nil })
+	for _, id := range well {
+		b.mu.due.partitions[id] = struct{}{}
+	}
 	b.mu.Unlock()
+	if len(well) > 0 {
+		b.poke()
+	}
 	if news {
 		b.proposals.poke()
 	}

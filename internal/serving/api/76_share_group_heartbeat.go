@@ -14,6 +14,7 @@ package api
 
 import (
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/protocol/kafka"
@@ -47,6 +48,7 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 	if no := a.checkShareHeartbeat(r, &q); no != nil {
 		a.fail(r)
 		a.complainOfHeartbeat(r, q.GroupID, no.Code, no.Why)
+		a.noteRequest(r, clienthistory.Heartbeat, q.GroupID, q.MemberID, no.Code)
 		return respond(r, &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	g, who := a.newGrouped(r, 1, groupWait), memberCaller(r)
@@ -55,6 +57,7 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 			return &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
 		}
 		out := parts[0].Value.(*wire.ShareGroupHeartbeatResponse)
+		a.noteRequest(&g.request, clienthistory.Heartbeat, q.GroupID, q.MemberID, kafka.ErrorCode(out.ErrorCode))
 		if out.ErrorMessage != nil {
 			a.complainOfHeartbeat(&g.request, q.GroupID, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}
