@@ -92,11 +92,11 @@ func (x *Explanation) observeLastMove(g *Group, c Cause) {
 }
 
 func readCommand(p PartitionLag, records int64) shell.Command {
-	c := shell.Holdfast("consume", p.Topic).With("-p", p.Partition, "-o", max(p.Committed, p.Start), "-n", records, "-O", "jsonl")
-	if p.mayBeAborted {
-		return c.With("--read-committed")
+	c, from := shell.Holdfast("consume", p.Topic).With("-p", p.Partition), max(p.Committed, p.Start)
+	if p.mayBeAborted { // Without an end, the command would wait if only aborted records are left.
+		return c.With("-o", fmt.Sprint(from, ":", p.End), "-n", records, "-O", "jsonl", "--read-committed")
 	}
-	return c
+	return c.With("-o", from, "-n", records, "-O", "jsonl")
 }
 
 func (x *Explanation) explainWait(w clienthistory.Wait) {

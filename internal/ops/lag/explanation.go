@@ -84,8 +84,8 @@ var remedies = map[Reason]string{
 		"read the topic, check the application's subscription.",
 	Undiscovered: "Consumers discover an added partition at their next metadata refresh, which takes up to five minutes by default. " +
 		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
-	StalledPartition: "The member may be blocked at a record, have paused the partition, or have only aborted " +
-		"records left. Check its log and the next record, or restart it.",
+	StalledPartition: "The member may be blocked at a record, or may have paused the partition. Check its log and the next " +
+		"record, or restart it.",
 	NoProgress: "The member may be blocked, commit rarely, or have only aborted records left. If it should have committed by " +
 		"now, check its log and the next record.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +

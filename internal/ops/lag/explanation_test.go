@@ -52,23 +52,24 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 	}{
 		"Java polls late": {stableGroup(stuck, history.Event{Kind: history.Left, ClientReason: "consumer poll timeout has expired."}),
 			"poll timeout", "leaving because they exceed"},
-		"librdkafka polls late":        {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "poll timeout", "possibly"},
-		"crashes at a record":          {stableGroup(stuck, crash), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
-		"closes at a record":           {stableGroup(stuck, closed), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
-		"a job and an old event":       {g: stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.BehindMs, p.WaitedMs = 20_000, 0 }), closed)},
-		"a job before aborted records": {g: stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.mayBeAborted = true }), closed), cause: "no progress committed", text: "--read-committed"},
-		"crashes with progress":        {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
-		"commits nothing":              {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
-		"just started":                 {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
-		"hot":                          {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
-		"twins":                        {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
-		"refused":                      {stableGroup(done, refused), "join refused", "(3 times)"},
-		"waiting":                      {waiting, "rebalance held up", "(member m) has not rejoined"},
-		"a static restart":             {g: stableGroup(done, twin("gone"))},
-		"refused, then joined":         {g: stableGroup(done, refused, history.Event{Kind: history.Joined})},
-		"a scheduled job":              {g: stableGroup(done, closed)},
-		"an idle topic":                {g: stableGroup(done)},
-		"a record after a pause":       {g: stableGroup(at(0, 99, unchanged, young))},
+		"librdkafka polls late":  {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "poll timeout", "possibly"},
+		"crashes at a record":    {stableGroup(stuck, crash), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"closes at a record":     {stableGroup(stuck, closed), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"a job and an old event": {g: stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.BehindMs, p.WaitedMs = 20_000, 0 }), closed)},
+		"a job before aborted records": {stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.mayBeAborted = true }), closed),
+			"no progress committed", "-o 90:100 -n 1 -O jsonl --read-committed"},
+		"crashes with progress":  {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
+		"commits nothing":        {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
+		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
+		"hot":                    {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
+		"twins":                  {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
+		"refused":                {stableGroup(done, refused), "join refused", "(3 times)"},
+		"waiting":                {waiting, "rebalance held up", "(member m) has not rejoined"},
+		"a static restart":       {g: stableGroup(done, twin("gone"))},
+		"refused, then joined":   {g: stableGroup(done, refused, history.Event{Kind: history.Joined})},
+		"a scheduled job":        {g: stableGroup(done, closed)},
+		"an idle topic":          {g: stableGroup(done)},
+		"a record after a pause": {g: stableGroup(at(0, 99, unchanged, young))},
 	} {
 		if cause, text := explained(c.g); cause != c.cause || !strings.Contains(text, c.text) {
 			t.Errorf("%s: %q: %s", name, cause, text)
@@ -123,6 +124,18 @@ func TestCauses_NameADenialOnlyIfTheMemberNeedsTheTopic(t *testing.T) {
 		g.History.Access, g.subscribed = c.access, map[string]bool{"t": c.isSubscribed}
 		if cause, text := explained(g); cause != c.cause || !strings.Contains(text, c.text) {
 			t.Errorf("%s: %q: %s", name, cause, text)
+		}
+	}
+}
+
+func TestCauses_ARefusalEndsWhenAnotherClientCommits(t *testing.T) {
+	for unchangedMs, want := range map[int64]string{170_000: "consumer refused", 1000: ""} {
+		g := stableGroup(at(0, 99, unowned, young, moving),
+			history.Event{Kind: history.Refused, Request: history.Commit, Code: kafka.ErrTopicAuthorizationFailed})
+		g.Members, g.State, g.Offsets[0].UnchangedMs = nil, "Empty", unchangedMs
+		g.History.Now += 60_000
+		if cause, text := explained(g); cause != want {
+			t.Errorf("unchanged for %d ms: %q: %s", unchangedMs, cause, text)
 		}
 	}
 }

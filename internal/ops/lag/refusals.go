@@ -23,7 +23,7 @@ func (g *Group) refusedCause() (c Cause, ok bool) {
 	}
 	for _, e := range g.eventsWithin(refusalAge, clienthistory.Refused) {
 		// Members that have replaced the refused one may be configured differently.
-		if e.Request != "" && !e.HasEnded && (len(members) == 0 || members[e.Member]) {
+		if e.Request != "" && !e.HasEnded && (members[e.Member] || len(members) == 0 && !g.isOutdatedByProgress(e)) {
 			c.Events = append(c.Events, e)
 		}
 	}
@@ -44,6 +44,13 @@ func (g *Group) refusedCause() (c Cause, ok bool) {
 		}
 	}
 	return c, len(c.Events)+len(c.denials) > 0
+}
+
+// isOutdatedByProgress reports whether a refusal has not recurred, while an offset has changed since. A consumer that
+// uses assign() may have come back under another client id.
+func (g *Group) isOutdatedByProgress(e clienthistory.Event) bool {
+	ageMs := int64(g.History.Now - e.Time)
+	return ageMs >= stallAge.Milliseconds() && g.has(func(p PartitionLag) bool { return p.UnchangedMs > 0 && p.UnchangedMs < ageMs })
 }
 
 func isClient(r clienthistory.Restriction, clientID, host string) bool {
