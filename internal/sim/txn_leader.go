@@ -86,7 +86,8 @@ func (l txnLeader) append(b *txnBatch, claim table.Verification, reply func(prod
 // appendUnchecked is a planted fault: it appends a client's batch as if the broker had written it, which bypasses
 // the partition's checks.
 func (l txnLeader) appendUnchecked(r *replica, b *txnBatch, reply func(produced)) {
-	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{}, Internal: &table.Internal{Epoch: r.p.Offsets().Epoch}}
+	request := partition.AppendRequest{Records: slices.Clone(b.bytes), Claim: &table.Verification{},
+		Internal: &table.Internal{Epoch: r.p.Offsets().Epoch}}
 	l.n.produce(b.to, request, reply)
 }
 

@@ -240,7 +240,8 @@ func (h *healthyRun) rareCommits(program) progressOf {
 func (h *healthyRun) readOnce(group, topic string, done *latest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), appPatience)
 	defer cancel()
-	cl, err := kgo.NewClient(slices.Concat(h.overTLS, []kgo.Opt{kgo.ClientID(group), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic)})...)
+	cl, err := kgo.NewClient(slices.Concat(h.overTLS,
+		[]kgo.Opt{kgo.ClientID(group), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic)})...)
 	if err != nil {
 		return err
 	}

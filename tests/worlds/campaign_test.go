@@ -153,7 +153,8 @@ func (c *campaign) runWorld(t *testing.T, seed uint64) error {
 	var said bytes.Buffer
 	process := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestWorld$")
 	process.Stdout, process.Stderr = &said, &said
-	process.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", drawPlan(seed, c.with).cpus), "GOTRACEBACK=all", "GOGC=400", dirVariable+"="+dir,
+	process.Env = append(os.Environ(), fmt.Sprint("GOMAXPROCS=", drawPlan(seed, c.with).cpus), "GOTRACEBACK=all", "GOGC=400",
+		dirVariable+"="+dir,
 		fmt.Sprint(seedVariable, "=", seed), withVariable+"="+strings.Join(c.with, ","), plantedVariable+"="+c.planted)
 	stuck, failure := worldWatchdog.run(process)
 	if process.ProcessState == nil {

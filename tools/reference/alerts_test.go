@@ -74,7 +74,8 @@ var ownThresholds = []string{"HoldfastDiskSlow", "HoldfastDiskFilling", "Holdfas
 // ruleExpressions returns the expression of each alert rule, joined into one line.
 func ruleExpressions(t *testing.T) map[string]string {
 	all := map[string]string{}
-	for _, m := range regexp.MustCompile(`- alert: (\w+)\n(?: +#.*\n)* +expr: (.*(?:\n {10}.*)*)`).FindAllStringSubmatch(read(t, alertRules), -1) {
+	rule := regexp.MustCompile(`- alert: (\w+)\n(?: +#.*\n)* +expr: (.*(?:\n {10}.*)*)`)
+	for _, m := range rule.FindAllStringSubmatch(read(t, alertRules), -1) {
 		all[m[1]] = strings.Join(strings.Fields(m[2]), " ")
 	}
 	return all

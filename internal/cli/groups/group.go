@@ -400,7 +400,8 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 }
 
 // withoutOffsets says what a deletion of committed offsets can lose.
-const withoutOffsets = "Consumers that come back begin where auto.offset.reset says. With latest, they skip the records that they have not read."
+const withoutOffsets = "Consumers that come back begin where auto.offset.reset says. " +
+	"With latest, they skip the records that they have not read."
 
 func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool) error {
 	p, err := plan.DeleteGroups(ctx, a.Conn, names...)

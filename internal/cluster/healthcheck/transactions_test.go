@@ -25,10 +25,12 @@ func TestTransactions_SayWhatHelps(t *testing.T) {
 		problem bool
 		says    string // empty if nothing is reported
 	}{
-		"young":                   {of: healthcheck.Transactions{Open: open("a", minute, "")}},
-		"committing":              {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
-		"between two checkpoints": {of: healthcheck.Transactions{Open: open("a", 11*minute, ""), Unfinished: ongoing(11, 15)}},
-		"a timeout of an hour":    {of: healthcheck.Transactions{Unfinished: ongoing(45, 60)}},
+		"young": {of: healthcheck.Transactions{Open: open("a", minute, "")}},
+		"committing": {of: healthcheck.Transactions{Unfinished: []healthcheck.Transaction{
+			{ID: "a", EndingMs: 5_000, Outstanding: late}}}},
+		"between two checkpoints": {of: healthcheck.Transactions{Open: open("a", 11*minute, ""),
+			Unfinished: ongoing(11, 15)}},
+		"a timeout of an hour": {of: healthcheck.Transactions{Unfinished: ongoing(45, 60)}},
 		"a killed producer, whose short timeout has started again": {of: healthcheck.Transactions{Unfinished: ongoing(3, 1)}},
 		"long": {healthcheck.Transactions{Unfinished: ongoing(12, 15)}, false,
 			"has been open for 12m of its timeout of 15m. See `holdfast txn describe 'my id'`"},

@@ -61,7 +61,8 @@ type label struct{ Name, Class string }
 
 func labelOf(r lag.Reason) label {
 	switch r {
-	case lag.StuckSharePartition, lag.ConsumerRefused, lag.DroppedRecords, lag.ExpiredUnread, lag.MayHaveExpired, lag.BeyondEnd, lag.NoAnswer:
+	case lag.StuckSharePartition, lag.ConsumerRefused, lag.DroppedRecords, lag.ExpiredUnread, lag.MayHaveExpired,
+		lag.BeyondEnd, lag.NoAnswer:
 		return label{r.String(), "bad"}
 	}
 	if r.IsObservation() {

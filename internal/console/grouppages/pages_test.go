@@ -97,8 +97,8 @@ func TestPages_SayWhyAGroupLags(t *testing.T) {
 	t.Parallel()
 	all := start(t, consoletest.Options{})
 	all.shows("/groups", "No groups yet")
-	for name, test := range map[string]func(fixture){"no members": noMembers, "old event times": oldEventTimes, "transaction": openTransaction,
-		"expired": expired, "no commit": noCommit, "pages": pages} {
+	for name, test := range map[string]func(fixture){"no members": noMembers, "old event times": oldEventTimes,
+		"transaction": openTransaction, "expired": expired, "no commit": noCommit, "pages": pages} {
 		t.Run(name, func(t *testing.T) { test(fixture{all.Cluster, t, all.b}) })
 	}
 }

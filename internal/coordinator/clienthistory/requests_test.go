@@ -25,13 +25,14 @@ func TestAddRequest_RecordsOnlyLastingRefusalsOfTheConsumer(t *testing.T) {
 		requests []Request
 		want     string // since, repeats and whether it has ended, for each event
 	}{
-		"a member loses access":           {member, []Request{accepted, denied(ann), denied(ann)}, "1 1 false"},
-		"so does one that assigns":        {assigner, []Request{accepted, denied(ann)}, "1 0 false"},
-		"at a new coordinator":            {member, []Request{denied(ann)}, "0 0 false"},
-		"another user has the member id":  {member, []Request{accepted, denied(eve)}, ""},
-		"another host has the member id":  {member, []Request{denied(far)}, ""},
-		"an unknown client commits":       {assigner, []Request{denied(eve)}, ""},
-		"a rebalance":                     {member, []Request{commit(kafka.ErrRebalanceInProgress), commit(kafka.ErrIllegalGeneration)}, ""},
+		"a member loses access":          {member, []Request{accepted, denied(ann), denied(ann)}, "1 1 false"},
+		"so does one that assigns":       {assigner, []Request{accepted, denied(ann)}, "1 0 false"},
+		"at a new coordinator":           {member, []Request{denied(ann)}, "0 0 false"},
+		"another user has the member id": {member, []Request{accepted, denied(eve)}, ""},
+		"another host has the member id": {member, []Request{denied(far)}, ""},
+		"an unknown client commits":      {assigner, []Request{denied(eve)}, ""},
+		"a rebalance": {member,
+			[]Request{commit(kafka.ErrRebalanceInProgress), commit(kafka.ErrIllegalGeneration)}, ""},
 		"a heartbeat says nothing of it":  {member, []Request{large, heartbeat}, "0 0 false"},
 		"an accepted commit ends it":      {member, []Request{large, large, accepted}, "0 1 true"},
 		"a later refusal is counted anew": {member, []Request{large, accepted, large}, "2 0 false"},
@@ -59,7 +60,8 @@ func TestAddRequest_KeepsFewSendersAndDisplacesNoEvent(t *testing.T) {
 			groups.AddRequest(group, 0, Client{ClientID: s.ClientID, Host: s.Host}, Request{Kind: Commit, Sender: s})
 		}
 	}
-	if n := len(groups.Senders("large")); n != sendersKept || groups.senders.bytes > maxBytes || len(groups.Report("quiet", 0).Events) != 1 {
+	if n := len(groups.Senders("large")); n != sendersKept || groups.senders.bytes > maxBytes ||
+		len(groups.Report("quiet", 0).Events) != 1 {
 		t.Errorf("%d senders of one group, %d bytes, and the events %+v", n, groups.senders.bytes, groups.Report("quiet", 0).Events)
 	}
 }

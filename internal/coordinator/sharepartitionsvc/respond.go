@@ -83,8 +83,8 @@ func (d *Dispatcher) writeDeadLetters(w *purgatory.Waiter, q *wire.WriteLettersR
 	} else if faults := part.Config().DeadLetterFaults(); len(faults) > 0 {
 		result.Code, result.Message = kafka.ErrPolicyViolation, faults[0].Why+": set its "+faults[0].Setting
 	} else if q.End == 0 {
-		result = part.Append(partition.AppendRequest{Records: q.Records, Internal: &producer.Internal{Epoch: result.Receipt.Epoch}, Asked: -1,
-			Wait: partition.WaitISR, Waiter: w})
+		result = part.Append(partition.AppendRequest{Records: q.Records, Internal: &producer.Internal{Epoch: result.Receipt.Epoch},
+			Asked: -1, Wait: partition.WaitISR, Waiter: w})
 	}
 	if !result.Waiting {
 		w.Arrive()

@@ -126,7 +126,8 @@ func (d clientAdvice) risks(p *drop.Producer) (all []finding.Finding) {
 			d.delivery)
 	case drop.AcksAll:
 		if d != ownCommands { // They use acks=all without idempotence only for a single send, whose outcome they report.
-			add(finding.NoIdempotence, "without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
+			add(finding.NoIdempotence,
+				"without idempotence a retry can store a record twice, and no broker sees whether the client gives up",
 				d.delivery)
 		}
 	case drop.Idempotent, drop.Transactional:

@@ -239,7 +239,8 @@ func (a *assigner) work() {
 			a.b.tellRoles() // All other assignments have ended or are running, and this one may hang.
 		}
 		batch := x.due
-		next := assignment{p: x.p, image: a.image, settings: a.topics[x.p.ID().TopicID].settings, isRemoved: x.isRemoved, mayCache: x.mayCache}
+		next := assignment{p: x.p, image: a.image, settings: a.topics[x.p.ID().TopicID].settings,
+			isRemoved: x.isRemoved, mayCache: x.mayCache}
 		x.due, x.isRunning, x.mayCache = nil, true, false
 		a.mu.Unlock()
 		a.b.assign(next)

@@ -184,7 +184,8 @@ func TestAssign_BesideAFailedLog(t *testing.T) {
 
 // A new leader has the settings of its topic and of the cluster before it leads.
 func TestAssign_SettingsComeBeforeTheRole(t *testing.T) {
-	for of, key := range map[meta.Resource]string{meta.TopicResource("t"): "max.message.bytes", meta.ClusterResource(): "message.max.bytes"} {
+	for of, key := range map[meta.Resource]string{meta.TopicResource("t"): "max.message.bytes",
+		meta.ClusterResource(): "message.max.bytes"} {
 		inBubble(t, func(r *rig) {
 			p := r.partition(r.create("t", "1", 2, 1))
 			defer r.hangInCreation()()

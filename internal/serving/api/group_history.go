@@ -31,7 +31,8 @@ func (a *API) addEarlierEnds(topic string, partitions map[int32]clienthistory.Pr
 		return
 	}
 	for index, p := range partitions {
-		p.Ends = a.o.Charts.EarlierEnds(kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(index)}, kafka.Offset(p.Offset))
+		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(index)}
+		p.Ends = a.o.Charts.EarlierEnds(id, kafka.Offset(p.Offset))
 		partitions[index] = p
 	}
 }
@@ -40,7 +41,8 @@ func (a *API) addEarlierEnds(topic string, partitions map[int32]clienthistory.Pr
 func (a *API) noteRequest(r *Request, kind clienthistory.RequestKind, group, member string, code kafka.ErrorCode) {
 	from := memberCaller(r)
 	a.o.Coord.NoteRequest(group, clienthistory.Request{Kind: kind, Member: member, Code: code,
-		Sender:       clienthistory.Sender{ClientID: from.ClientID, Host: from.Host, Principal: from.Principal, UserGroups: from.UserGroups},
+		Sender: clienthistory.Sender{ClientID: from.ClientID, Host: from.Host, Principal: from.Principal,
+			UserGroups: from.UserGroups},
 		MayReadGroup: code == kafka.ErrNone || a.sees(r.Conn, wire.KeyHeartbeat, "Group", group)})
 }
 

@@ -89,7 +89,8 @@ func (p *producing) LookUpEarlier(to *partition.Partition, next producer.Origin)
 	if order.isUnderWay(next.ID, to) {
 		earlier.Unanswered = producer.SomeUnanswered
 	}
-	earlier.Refused = order.check(p.placeOf(&wire.ProduceRequestTopic{Topic: to.Name().Plain, TopicID: id.TopicID}, int32(id.Partition)), next)
+	topic := wire.ProduceRequestTopic{Topic: to.Name().Plain, TopicID: id.TopicID}
+	earlier.Refused = order.check(p.placeOf(&topic, int32(id.Partition)), next)
 	return earlier
 }
 
@@ -130,7 +131,8 @@ const (
 
 // retryUntilWritable repeats an append without a producer id that was refused with NOT_ENOUGH_REPLICAS, until patienceEnd.
 // After a wait in vain, the connection's batches for the partition are refused at once, until one gets another result.
-func (p *producing) retryUntilWritable(to *partition.Partition, r partition.AppendRequest, result partition.AppendResult) partition.AppendResult {
+func (p *producing) retryUntilWritable(to *partition.Partition, r partition.AppendRequest,
+	result partition.AppendResult) partition.AppendResult {
 	if _, waited := p.request.Conn.impatient.Load(to); waited {
 		return result
 	}

@@ -36,7 +36,8 @@ func TestDecide_TheOrderOfTheGuards(t *testing.T) {
 		code       kafka.ErrorCode
 		retrySkips bool
 	}{
-		{"behind an uncompared retry", func(f *facts) { f.b.Earlier.Refused = kafka.ErrKafkaStorageError }, kafka.ErrKafkaStorageError, false},
+		{"behind an uncompared retry", func(f *facts) { f.b.Earlier.Refused = kafka.ErrKafkaStorageError },
+			kafka.ErrKafkaStorageError, false},
 		{"invalid", func(f *facts) { f.b.Invalid = &record.Rejection{Code: kafka.ErrCorruptMessage} }, kafka.ErrCorruptMessage, false},
 		{"mirror", func(f *facts) { f.p.IsMirror = true }, kafka.ErrPolicyViolation, false},
 		{"deleted", func(f *facts) { f.p.IsDeleted = true }, kafka.ErrNotLeaderOrFollower, false},
@@ -46,7 +47,8 @@ func TestDecide_TheOrderOfTheGuards(t *testing.T) {
 		{"disk full", func(f *facts) { f.p.IsDiskFull = true }, kafka.ErrNotEnoughReplicas, false},
 		{"closed", func(f *facts) { f.p.IsClosed = true }, kafka.ErrPolicyViolation, true},
 		{"another user", func(f *facts) { f.b.Owner = producer.OwnerOf("User:bob") }, kafka.ErrUnknownProducerID, true},
-		{"behind an unanswered batch", func(f *facts) { f.b.Earlier.Unanswered = producer.SomeUnanswered }, kafka.ErrNotLeaderOrFollower, true},
+		{"behind an unanswered batch", func(f *facts) { f.b.Earlier.Unanswered = producer.SomeUnanswered },
+			kafka.ErrNotLeaderOrFollower, true},
 		{"only out of order", func(*facts) {}, kafka.ErrOutOfOrderSequenceNumber, true},
 	}
 	table := producer.New()

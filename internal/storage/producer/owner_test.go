@@ -27,7 +27,8 @@ func TestOwner_TheFirstWriterOwnsTheEpoch(t *testing.T) {
 	if !write(batch(0, 0), alice) || !write(batch(0, 1), alice) {
 		t.Fatal("the first writer is refused")
 	}
-	if write(batch(0, 2), bob) || table.Clone().isOwnedByAnother(new(batch(0, 2)), alice) || !table.Clone().isOwnedByAnother(new(batch(0, 2)), bob) {
+	if write(batch(0, 2), bob) || table.Clone().isOwnedByAnother(new(batch(0, 2)), alice) ||
+		!table.Clone().isOwnedByAnother(new(batch(0, 2)), bob) {
 		t.Error("somebody else writes in the epoch")
 	}
 	if table.isOwnedByAnother(new(batch(0, 2)), Owner{}) {

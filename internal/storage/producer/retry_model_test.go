@@ -124,7 +124,8 @@ func (m retryModel) compare(w *retryWorld, b sentBatch, at uint8, inStore, isUnr
 // produce has the broker handle one batch, and returns its decision and the violated property, if any.
 func (m retryModel) produce(w *retryWorld, b sentBatch, refusals *Refusals, isUnreadable bool) (Decision, string) {
 	table, h := mustDecode(w.table), b.header(w.end)
-	p := Partition{IsLeader: true, Table: table, LogStart: kafka.Offset(w.logStart), LocalStart: kafka.Offset(w.localStart), planted: m.planted}
+	p := Partition{IsLeader: true, Table: table, LogStart: kafka.Offset(w.logStart), LocalStart: kafka.Offset(w.localStart),
+		planted: m.planted}
 	facts := Batch{Header: h, Earlier: Earlier{Refused: refusals.Check(Place{}, OriginOf(h), 0)}}
 	d := Decide(&p, &facts)
 	for d.Action == CompareWithLog || d.Action == CompareWithStore {

@@ -158,7 +158,8 @@ func TestMissed_APurgeThatOvertakesTheMarker(t *testing.T) {
 
 // sendOffset begins a transaction with an offset of the group "billing", and returns the function that ends it.
 func sendOffset(s fixture.GapCluster, offset int64) (end func(commits bool)) {
-	ctx, p := s.T.Context(), s.Client(kgo.TransactionalID("task"), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(kversion.V3_7_0()))
+	ctx, p := s.T.Context(), s.Client(kgo.TransactionalID("task"), kgo.TransactionTimeout(10*time.Minute),
+		kgo.MaxVersions(kversion.V3_7_0()))
 	id, epoch, err := p.ProducerID(ctx)
 	s.Must(err)
 	added, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: "task", ProducerID: id, ProducerEpoch: epoch,
@@ -204,7 +205,8 @@ func TestDoctor_WhatIsDeletedMeanwhileCausesNothing(t *testing.T) {
 			offsets.AddOffset(name, 0, 1, -1)
 			s.Must(s.Kadm.CommitAllOffsets(s.T.Context(), name, offsets))
 			reset, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: "workers", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
-				Topic: name, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 1}}}}}).RequestWith(s.T.Context(), s.Admin)
+				Topic: name, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{
+					{StartOffset: 1}}}}}).RequestWith(s.T.Context(), s.Admin)
 			s.Must(err)
 			s.Must(kerr.ErrorForCode(reset.ErrorCode))
 			hook := &beforeResponse{do: func() {

@@ -25,10 +25,8 @@ func TestOffsetFetch_ANamedCoordinatorNeverDeniesIt(t *testing.T) {
 			defer close(created)
 			brokertest.RoundTrip[*kmsg.FindCoordinatorResponse](first, &kmsg.FindCoordinatorRequest{Version: 2, CoordinatorKey: "a"})
 		}()
-		time.Sleep(time.Millisecond)
-		polling.Within(time.Minute).Until(t, "the broker has the topic", func() bool {
-			q := &kmsg.MetadataRequest{Version: 4, Topics: []kmsg.MetadataRequestTopic{{Topic: new(kafka.OffsetsTopic)}}}
-			return len(brokertest.RoundTrip[*kmsg.MetadataResponse](second, q).Topics[0].Partitions) > 0
+		polling.Within(time.Minute).Every(time.Millisecond).Until(t, "the metadata has the topic", func() bool {
+			return f.Brokers[0].Node.PeekMetadata().TopicByName(kafka.OffsetsTopic) != nil
 		})
 		codes := map[kafka.ErrorCode]bool{}
 		polling.Within(time.Minute).Until(t, "the offsets are fetched", func() bool {

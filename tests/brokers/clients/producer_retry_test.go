@@ -38,7 +38,8 @@ func wantProduced(k *fixture.CompactedCluster, batch []byte, code kafka.ErrorCod
 	q.Topics = []kmsg.ProduceRequestTopic{{Topic: "kv", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}
 	got := brokertest.RoundTrip[*kmsg.ProduceResponse](conn, q).Topics[0].Partitions[0]
 	if kafka.ErrorCode(got.ErrorCode) != code || got.BaseOffset != offset {
-		k.T.Errorf("broker %d answers %v and offset %d; want %v and %d", leader.ID, kafka.ErrorCode(got.ErrorCode), got.BaseOffset, code, offset)
+		k.T.Errorf("broker %d answers %v and offset %d; want %v and %d",
+			leader.ID, kafka.ErrorCode(got.ErrorCode), got.BaseOffset, code, offset)
 	}
 }
 
