@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -118,13 +118,9 @@ func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is f
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
 	are := make([]bool, len(ids))
-	var all sync.WaitGroup
-	for i, id := range ids {
-		all.Go(func() {
-			status, err := report.StatusRoute.Read(ctx, peerReports{n, id})
-			are[i] = err == nil && is(&status)
-		})
-	}
-	all.Wait()
+	parallel.Each(len(ids), len(ids), func(i int) {
+		status, err := report.StatusRoute.Read(ctx, peerReports{n, ids[i]})
+		are[i] = err == nil && is(&status)
+	})
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return !are[slices.Index(ids, id)] })
 }

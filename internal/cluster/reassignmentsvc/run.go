@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -43,21 +44,18 @@ func askAll[T any](ctx context.Context, o Options, hosts []*meta.Broker,
 	ctx, cancel := clock.Within(ctx, o.Clock, diskReportTimeout)
 	defer cancel()
 	answers := make([]*T, len(hosts))
-	var group sync.WaitGroup
-	for i, b := range hosts {
+	parallel.Each(len(hosts), len(hosts), func(i int) {
+		b := hosts[i]
 		if b.Fenced {
-			continue
+			return
 		}
-		group.Go(func() {
-			d, err := ask(ctx, b.ID)
-			if err != nil {
-				o.Log.Debug("a broker has not sent its report to the planner", "broker", b.ID, "error", err)
-				return
-			}
-			answers[i] = d
-		})
-	}
-	group.Wait()
+		d, err := ask(ctx, b.ID)
+		if err != nil {
+			o.Log.Debug("a broker has not sent its report to the planner", "broker", b.ID, "error", err)
+			return
+		}
+		answers[i] = d
+	})
 	reports := map[kafka.BrokerID]*T{}
 	for i, d := range answers {
 		if d != nil {

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/rescue/survivor"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
@@ -39,14 +40,14 @@ func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret, bootstrap ..
 	}
 	brokers := d.remains.Image.Brokers()
 	answers := make([]survivor.Answer, len(brokers)+len(bootstrap))
-	inParallel(len(answers), func(i int) {
+	parallel.Each(len(answers), len(answers), func(i int) {
 		if i >= len(brokers) {
 			answers[i] = d.askWithAny(ctx, bootstrap[i-len(brokers)], secrets)
 			return
 		}
 		b := brokers[i]
 		found := make([]survivor.Answer, len(b.Endpoints))
-		inParallel(len(found), func(n int) {
+		parallel.Each(len(found), len(found), func(n int) {
 			found[n] = d.askWithAny(ctx, config.Endpoint{Host: b.Endpoints[n].Host, Port: int(b.Endpoints[n].Port)}.String(), secrets)
 		})
 		for n, a := range found {

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/parallel"
 )
 
 // Audit returns the objects of a manifest that are missing or damaged. Chunks are checked only for their presence
@@ -63,7 +64,7 @@ func (a Archive) checkSize(ctx context.Context, name string, size int) error {
 // damaged point.
 func (a Archive) AuditPoints(ctx context.Context, ids []meta.PointID) (map[meta.PointID]error, error) {
 	errs := make([]error, len(ids))
-	failed := inParallel(len(ids), func(i int) error {
+	failed := parallel.Try(len(ids), readsAtOnce, func(i int) error {
 		h, bodyAt, err := a.head(ctx, ids[i])
 		if err == nil {
 			err = a.checkSize(ctx, archive.PointName(ids[i], archive.KindPoint), bodyAt+h.BodySize)

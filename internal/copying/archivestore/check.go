@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
@@ -137,7 +138,7 @@ func (a Archive) CheckManifests(ctx context.Context, all map[kafka.TopicIDPartit
 	defer cancel(nil)
 	ids := slices.Collect(maps.Keys(all))
 	damages := make([]error, len(ids))
-	err := inParallel(len(ids), func(i int) error {
+	err := parallel.Try(len(ids), readsAtOnce, func(i int) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -24,9 +25,8 @@ func (c *Cursor) ReadAhead(ctx context.Context, from kafka.Offset, maxBytes int)
 		return c.Read(ctx, from, maxBytes)
 	}
 	pieces, errs := make([]Piece, len(chunks)), make([]error, len(chunks))
-	_ = inParallel(len(chunks), func(i int) error { // Each chunk has its own error.
+	parallel.Each(len(chunks), readsAtOnce, func(i int) {
 		pieces[i], errs[i] = (&Cursor{a: c.a, dir: c.dir}).readChunk(ctx, chunks[i], max(from, chunks[i].From), chunks[i].Size)
-		return nil
 	})
 	for i := 0; i < len(pieces) && errs[i] == nil; i++ {
 		all = Piece{Batches: append(all.Batches, pieces[i].Batches...), End: pieces[i].End, Records: all.Records + pieces[i].Records}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -78,7 +79,7 @@ func blameExpiry(id meta.PointID, notes []archivecall.PartitionError) {
 // HasObjectsOf reports whether the store lists every object that is needed to restore the topic `t` from this
 // restore point.
 func (c *ChosenPoint) HasObjectsOf(ctx context.Context, t *archive.Topic) (bool, error) {
-	err := inParallel(len(t.Partitions), func(i int) error {
+	err := parallel.Try(len(t.Partitions), readsAtOnce, func(i int) error {
 		dir := archive.Dir(partitionOf(t, i))
 		needed, err := c.Archive.listedNames(ctx, dir, t.Partitions[i].Manifest, nil)
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/platform/parallel"
 )
 
 // MetadataSource provides the metadata of a cluster that may own an archive.
@@ -59,7 +60,7 @@ func withLostPoints(ctx context.Context, a Archive, roll archive.Inventory, coun
 		}
 	}
 	lost := make([]meta.PointID, len(gaps))
-	err := inParallel(len(gaps), func(i int) (err error) {
+	err := parallel.Try(len(gaps), readsAtOnce, func(i int) (err error) {
 		id := roll.Points[gaps[i]]
 		lost[i], err = lostBefore(ctx, a, id, newest[id.Generation])
 		return err

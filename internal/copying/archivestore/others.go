@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -126,7 +127,7 @@ func (s *topicSearch) isSettled(x pointRange) bool {
 
 func (s *topicSearch) read(ctx context.Context, indexes []int) error {
 	points := make([]*archive.Point, len(indexes))
-	err := inParallel(len(indexes), func(i int) (err error) {
+	err := parallel.Try(len(indexes), readsAtOnce, func(i int) (err error) {
 		if points[i], err = s.c.Archive.Point(ctx, s.points[indexes[i]]); IsDamage(err) {
 			return nil
 		}

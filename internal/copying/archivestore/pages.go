@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -21,13 +22,12 @@ func (a Archive) eachPage(ctx context.Context, dir string, l archive.ChunkList, 
 	}
 	for some := range slices.Chunk(l.Pages, atOnce) {
 		pages, errs := make([]archive.ChunkList, len(some)), make([]error, len(some))
-		_ = inParallel(len(some), func(i int) error { // Each page has its own error.
+		parallel.Each(len(some), readsAtOnce, func(i int) {
 			var isCached bool
 			if pages[i], isCached = cache[some[i].Object]; !isCached {
 				// Keep the whole page, because an older manifest may start earlier.
 				pages[i], errs[i] = a.readPage(ctx, dir, some[i], kafka.NoOffset)
 			}
-			return nil
 		})
 		for i, page := range pages {
 			if cache != nil && errs[i] == nil {

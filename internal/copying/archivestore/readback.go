@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -23,7 +24,7 @@ const pieceBytes = 4 << 20
 func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, bytesAtOnce int,
 	mayContinue func() bool) []archivecall.ReadResult {
 	readers, pieces := make([]*manifestReader, len(tasks)), newCallGroup(max(bytesAtOnce/pieceBytes, 1))
-	_ = inParallel(len(tasks), func(i int) error { // Errors are returned per task, in its result.
+	parallel.Each(len(tasks), readsAtOnce, func(i int) {
 		task := tasks[i]
 		r := &manifestReader{a: a, dir: archive.Dir(task.ID), knownDamaged: slices.Clone(task.KnownDamaged), mayContinue: mayContinue,
 			pieces: pieces}
@@ -35,7 +36,6 @@ func (a Archive) ReadBack(ctx context.Context, tasks []archivecall.ReadTask, byt
 			r.end(r.manifest(ctx, task.Manifest))
 		}
 		readers[i], r.baseline = r, nil // A manifest can take megabytes.
-		return nil
 	})
 	pieces.wait()
 	outcomes := make([]archivecall.ReadResult, len(tasks))
@@ -220,7 +220,7 @@ func EntryOf(f *meta.DamagedObject) archive.Entry {
 func (a Archive) ReadableAgain(ctx context.Context, damaged []*meta.DamagedObject) (healed []meta.DamageKey, _ error) {
 	ctx = context.WithValue(ctx, knownDamageKey{}, true)
 	errs := make([]error, len(damaged))
-	failed := inParallel(len(damaged), func(i int) error {
+	failed := parallel.Try(len(damaged), readsAtOnce, func(i int) error {
 		switch f := damaged[i]; {
 		case f.IsPoint():
 			_, errs[i] = a.Point(ctx, f.In)

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/storage/objects"
 )
 
@@ -163,7 +164,7 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 // heads reads the headers of the given restore points. A damaged point is included with its error.
 func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]archivecall.PointInfo, error) {
 	listed := make([]archivecall.PointInfo, len(ids))
-	err := inParallel(len(ids), func(i int) error {
+	err := parallel.Try(len(ids), readsAtOnce, func(i int) error {
 		h, err := a.Head(ctx, ids[i])
 		if listed[i].Head = h; IsDamage(err) {
 			listed[i], err = unreadable(ids[i], err), nil

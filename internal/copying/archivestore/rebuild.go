@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/objects"
@@ -126,7 +127,7 @@ func (a Archive) allChunks(ctx context.Context, dir string, manifest archive.Obj
 		return nil, err
 	}
 	pages := make([][]archive.Entry, len(l.Pages))
-	err = inParallel(len(pages), func(i int) error {
+	err = parallel.Try(len(pages), readsAtOnce, func(i int) error {
 		page, err := a.readPage(ctx, dir, l.Pages[i], l.Start)
 		pages[i] = page.Chunks
 		return err
@@ -138,7 +139,7 @@ func (a Archive) allChunks(ctx context.Context, dir string, manifest archive.Obj
 // list cannot have had, and chunks that contradict each other.
 func (r listRebuilder) readFooters(ctx context.Context, chunks []archive.Entry) ([]archive.Entry, error) {
 	found := make([]archive.Entry, len(chunks))
-	err := inParallel(len(chunks), func(i int) (err error) {
+	err := parallel.Try(len(chunks), readsAtOnce, func(i int) (err error) {
 		if found[i], err = r.a.describeChunk(ctx, archive.Dir(r.id), chunks[i].Object); r.noteDamage(err) {
 			return nil
 		}

@@ -1,28 +1,10 @@
 package archivestore
 
-import (
-	"sync"
-
-	"golang.org/x/sync/errgroup"
-)
+import "sync"
 
 // readsAtOnce is the number of parallel store requests. Parallelism hides the latency of S3, about 30 ms per
 // request.
 const readsAtOnce = 8
-
-// inParallel calls `do` for 0 to n-1, with up to readsAtOnce calls at a time, and returns the first error. A single
-// call runs in the caller's goroutine.
-func inParallel(n int, do func(i int) error) error {
-	if n == 1 {
-		return do(0)
-	}
-	var group errgroup.Group
-	group.SetLimit(readsAtOnce)
-	for i := range n {
-		group.Go(func() error { return do(i) })
-	}
-	return group.Wait()
-}
 
 // inBackground calls `do` in a new goroutine. The caller must wait for its result.
 func inBackground(do func()) { go do() }

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -99,7 +100,7 @@ func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.To
 		}
 	}
 	sides := make([]side, len(edges))
-	return sides, inParallel(len(firsts), func(n int) (err error) {
+	return sides, parallel.Try(len(firsts), readsAtOnce, func(n int) (err error) {
 		partition := edges[firsts[n]].object.ID
 		topic := topics[partition.TopicID]
 		c := &manifestLookup{a: t.Archive, dir: archive.Dir(partition), object: topic.Partition(partition.Partition).Manifest}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -33,7 +34,7 @@ func (c *ChosenPoint) Verify(ctx context.Context, now clock.Clock, names []strin
 		// outlast the call's timeout.
 		round, err := w.nextRound(ctx, min(max(int(v.Bytes), verifyBytes), roundBytes))
 		if err == nil {
-			err = inParallel(len(round), func(i int) error { return round[i].read(ctx) })
+			err = parallel.Try(len(round), readsAtOnce, func(i int) error { return round[i].read(ctx) })
 		}
 		if err != nil {
 			return v, err
@@ -111,7 +112,7 @@ func (w *pointVerifier) open(ctx context.Context) error {
 		w.opened = append(w.opened, readSpan{topic: t, at: at, to: p.To, cursor: *w.a.Cursor(t, at.Partition)})
 		w.unopened = archivecall.VerifyPosition{Topic: at.Topic, Partition: at.Partition + 1}
 	}
-	return inParallel(len(w.opened), func(i int) error {
+	return parallel.Try(len(w.opened), readsAtOnce, func(i int) error {
 		s := &w.opened[i]
 		if s.at.Offset == s.to {
 			return nil

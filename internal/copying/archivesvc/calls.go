@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/copying/mirrorsvc"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/storage/objects"
@@ -71,7 +72,7 @@ func (s *Service) finishRestore(ctx context.Context, call archivecall.Call, subm
 	for _, b := range s.o.Quorum.Image().Brokers() {
 		calls[b.ID] = archivecall.Call{Kind: archivecall.SkipFailing, Number: call.Number}
 	}
-	inParallel(calls, func(to kafka.BrokerID, skip archivecall.Call) {
+	parallel.Entries(calls, func(to kafka.BrokerID, skip archivecall.Call) {
 		if failed := s.call(ctx, to, skip).Error; failed != nil {
 			s.o.Log.Warn("a broker was not told to skip failing objects; repeat `holdfast archive finish` if the restore stops",
 				"restore", call.Number, "to", to, "error", failed)

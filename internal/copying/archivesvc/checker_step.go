@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -189,7 +190,7 @@ func (c *checkerState) dispatch(ctx context.Context, image *meta.Image, readers 
 	}
 	sentinel, err := c.sentinelPoint(ctx, image, w.Point)
 	outcomes := make([]archivecall.ReadResult, len(w.plan.open))
-	inParallel(shares, func(to kafka.BrokerID, share []int) {
+	parallel.Entries(shares, func(to kafka.BrokerID, share []int) {
 		call := archivecall.Call{Kind: archivecall.ReadBack, Choice: archivecall.Choice{Archive: c.a.ID, Point: sentinel.String()},
 			Speedup: readSpeedup(c.busySince, c.s.now(), c.s.o.Broker.Settings().Archive.Interval)}
 		if w.yieldsToRestores(image) {

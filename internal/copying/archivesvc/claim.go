@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/copying/mirrorsvc"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -309,7 +310,7 @@ func (s *Service) checkOnAll(ctx context.Context, image *meta.Image, call archiv
 		members[b.ID] = b
 	}
 	var mu sync.Mutex
-	inParallel(members, func(to kafka.BrokerID, b *meta.Broker) {
+	parallel.Entries(members, func(to kafka.BrokerID, b *meta.Broker) {
 		checked := archivecall.CheckResult{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
 		if !b.Fenced {
 			answer := s.call(ctx, to, call)

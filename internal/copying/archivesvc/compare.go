@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -40,7 +41,7 @@ func (h localTopics) differing(ctx context.Context, a archivestore.Archive, all 
 	for i, c := range all {
 		byWorker[i%samplesAtOnce] = append(byWorker[i%samplesAtOnce], c)
 	}
-	inParallel(byWorker, func(_ int, assigned []*comparison) {
+	parallel.Entries(byWorker, func(_ int, assigned []*comparison) {
 		for _, c := range assigned {
 			c.sample, c.readErr = a.LastBatch(bounded, c.listed, c.index)
 		}
@@ -89,7 +90,7 @@ func (h localTopics) compareOnLeaders(ctx context.Context, all []*comparison) ma
 	}
 	var mu sync.Mutex
 	isSame := map[kafka.TopicIDPartition]bool{}
-	inParallel(byLeader, func(to kafka.BrokerID, samples []archivecall.Sample) {
+	parallel.Entries(byLeader, func(to kafka.BrokerID, samples []archivecall.Sample) {
 		for some := range slices.Chunk(samples, samplesInACall) {
 			answer := h.s.call(ctx, to, archivecall.Call{Kind: archivecall.Compare, Samples: some})
 			if answer.Error != nil {
@@ -116,7 +117,7 @@ func (s *Service) compareLocal(ctx context.Context, samples []archivecall.Sample
 		byWorker[i%samplesAtOnce] = append(byWorker[i%samplesAtOnce], x)
 	}
 	var mu sync.Mutex
-	inParallel(byWorker, func(_ int, assigned []archivecall.Sample) {
+	parallel.Entries(byWorker, func(_ int, assigned []archivecall.Sample) {
 		for _, x := range assigned {
 			replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // Cluster health reports replicas that fail to open.
 			if replica == nil {

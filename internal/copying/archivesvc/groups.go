@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
@@ -95,7 +96,7 @@ func (s *Service) fetchCommitted(ctx context.Context, pending map[kafka.Partitio
 	var mu sync.Mutex
 	ctx, cancel := s.withTimeout(ctx, groupsWait/2)
 	defer cancel()
-	inParallel(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
+	parallel.Entries(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
 		for _, p := range shards {
 			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.GetGroups, Number: int64(p.Index), Metadata: image.Offset()})
 			mu.Lock()

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -118,7 +119,7 @@ func (m *pointBuilder) fetchOffsets(ctx context.Context,
 	}
 	var mu sync.Mutex
 	var reported []archivecall.PartitionOffsets
-	inParallel(leaders, func(to kafka.BrokerID, _ bool) {
+	parallel.Entries(leaders, func(to kafka.BrokerID, _ bool) {
 		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()}).Offsets
 		mu.Lock()
 		defer mu.Unlock()
@@ -206,7 +207,7 @@ func (m *pointBuilder) requestUploads(ctx context.Context) {
 			wants[p.Leader] = append(wants[p.Leader], archivecall.PartitionTarget{ID: id, UploadTarget: c.Target()})
 		}
 	}
-	inParallel(wants, func(to kafka.BrokerID, all []archivecall.PartitionTarget) {
+	parallel.Entries(wants, func(to kafka.BrokerID, all []archivecall.PartitionTarget) {
 		for some := range slices.Chunk(all, targetsPerCall) {
 			// A failed call is repeated in the next round.
 			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.UploadTo, Number: m.number, Targets: some})

@@ -106,12 +106,3 @@ func (r *throttledReader) untilRestore(ctx context.Context, number int64) (conte
 	}()
 	return ctx, func() { cancel(nil) }
 }
-
-// inParallel calls `do` concurrently for each entry of `all`, and returns when all calls have finished.
-func inParallel[K comparable, V any](all map[K]V, do func(K, V)) {
-	var group sync.WaitGroup
-	for k, v := range all {
-		group.Go(func() { do(k, v) })
-	}
-	group.Wait()
-}

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -131,7 +132,7 @@ func (s *Service) Status(ctx context.Context) archivecall.Status {
 			status.Brokers = append(status.Brokers, a.Broker)
 		}
 	}
-	inParallel(asks, func(_ int, ask func()) { ask() })
+	parallel.Entries(asks, func(_ int, ask func()) { ask() })
 	slices.SortFunc(status.Brokers, func(x, y archivecall.BrokerStatus) int { return cmp.Compare(x.Broker, y.Broker) })
 	for i := 0; status.Watch != nil && i < len(status.Restores); i++ {
 		status.Restores[i].Stalled = status.Watch.Stalled[status.Restores[i].Number]

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
@@ -184,7 +185,7 @@ func (h *historyRetention) expire(ctx context.Context, store archivestore.Archiv
 	for i, x := range list {
 		shares[i%retentionReaders] = append(shares[i%retentionReaders], x)
 	}
-	inParallel(shares, func(_ int, share []*expiringHistory) {
+	parallel.Entries(shares, func(_ int, share []*expiringHistory) {
 		for _, x := range share {
 			// A damaged manifest or page that is recorded gets rebuilt, which ends the wait.
 			x.err = h.measure(ctx, store, at, x)

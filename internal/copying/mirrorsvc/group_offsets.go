@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
 )
@@ -57,7 +58,7 @@ func (s *Service) groupOffsets(ctx context.Context, call mirrorcall.Call) (all [
 		shards[p.Leader] = append(shards[p.Leader], p.Index)
 	}
 	var mu sync.Mutex
-	forEachConcurrently(shards, func(to kafka.BrokerID, led []kafka.PartitionIndex) {
+	parallel.Entries(shards, func(to kafka.BrokerID, led []kafka.PartitionIndex) {
 		a := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsetsHere, Link: call.Link, Topics: call.Topics, Shards: led})
 		mu.Lock()
 		defer mu.Unlock()

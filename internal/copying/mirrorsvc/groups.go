@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -57,7 +58,7 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 		home := offsets.Partitions[groupsvc.PartitionOf(g.Name, len(offsets.Partitions))]
 		byBroker[home.Leader] = append(byBroker[home.Leader], i)
 	}
-	forEachConcurrently(byBroker, func(to kafka.BrokerID, all []int) {
+	parallel.Entries(byBroker, func(to kafka.BrokerID, all []int) {
 		for at := range slices.Chunk(all, groupsAtOnce) {
 			part := call
 			part.Commits = nil
@@ -96,7 +97,7 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	for i, g := range call.Commits {
 		groups[i] = g
 	}
-	forEachConcurrently(groups, func(i int, g mirrorsource.Group) {
+	parallel.Entries(groups, func(i int, g mirrorsource.Group) {
 		results[i].Group = g.Name
 		// Store the subscriptions first. If the offsets are then refused, the share group gets records again
 		// instead of skipping them.

@@ -100,16 +100,6 @@ func (s *Service) startLinkController(ctx context.Context, group *sync.WaitGroup
 	return k
 }
 
-// forEachConcurrently calls `do` for each map entry in a goroutine of its own, and returns when all calls have
-// finished.
-func forEachConcurrently[K comparable, V any](all map[K]V, do func(K, V)) {
-	var group sync.WaitGroup
-	for k, v := range all {
-		group.Go(func() { do(k, v) })
-	}
-	group.Wait()
-}
-
 // startTailSearch looks for the replica's last record in the store. The search also ends when the broker stops reading
 // the store.
 func (r *replica) startTailSearch(c clock.Clock) *tailSearch {

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -40,7 +41,7 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	forEachConcurrently(leaders, func(to kafka.BrokerID, _ bool) {
+	parallel.Entries(leaders, func(to kafka.BrokerID, _ bool) {
 		// a broker that does not reply contributes no partitions
 		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.GetBrokerStatus, Link: name}).BrokerStatus
 		mu.Lock()
@@ -94,7 +95,7 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 			all.Links = append(all.Links, mirrorcall.Status{})
 		}
 	}
-	forEachConcurrently(links, func(i int, l *meta.Link) {
+	parallel.Entries(links, func(i int, l *meta.Link) {
 		if all.Links[i] = s.statusOf(ctx, image, l); isStale && l.Pattern != "" {
 			all.Links[i].Window, all.Links[i].PartialWindow, all.Links[i].Stale = mirrorcall.Never, 0, true
 		}

@@ -12,9 +12,13 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/protocol/schemaformats"
 )
+
+// parallelRequests is the most concurrent requests sent to another registry.
+const parallelRequests = 8
 
 // BytesMax limits the schema bytes read from another registry. It is twice what a Holdfast registry can hold.
 const BytesMax = 512 << 20
@@ -153,7 +157,7 @@ func (w *walker) readAll(ctx context.Context, list []*subjectListing) error {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	var silences atomic.Int64
-	inParallel(len(list), func(i int) {
+	parallel.Each(len(list), parallelRequests, func(i int) {
 		if ctx.Err() != nil {
 			return
 		}

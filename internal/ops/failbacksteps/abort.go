@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -99,7 +100,7 @@ func (w Failback) presentEnds(ctx context.Context) (ends failbackEnds, present i
 			int(x.index) >= len(x.topic.Failback.Epochs)
 	})
 	found, failures, bases := make([]failback.End, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
-	forEachConcurrently(len(parts), func(i int) {
+	fanout.Each(len(parts), partitionsAtOnce, func(i int) {
 		p := w.partition(ctx, &s, parts[i])
 		bases[i] = p.Base
 		found[i], failures[i] = p.Present()

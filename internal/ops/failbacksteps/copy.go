@@ -21,19 +21,6 @@ const (
 	checkEvery = 5 * time.Second
 )
 
-func forEachConcurrently(n int, do func(i int)) {
-	var workers fanout.Group
-	var next atomic.Int64
-	for range min(n, partitionsAtOnce) {
-		workers.Go(func() {
-			for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
-				do(i)
-			}
-		})
-	}
-	workers.Wait()
-}
-
 // recordCopier writes the records that a plan found missing at the source.
 type recordCopier struct {
 	Failback
@@ -53,7 +40,7 @@ func (w Failback) copyRecords(ctx context.Context, p *Plan) (stopped []failback.
 	defer cancel(nil)
 	parts := p.snapshot.parts()
 	failures := make([]error, len(parts))
-	forEachConcurrently(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
+	fanout.Each(len(parts), partitionsAtOnce, func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
 	for i, err := range failures {
 		if why := mirrorsource.ErrorOf(err); why != nil {
 			stopped = append(stopped, failback.Obstaclef(why.Cause, parts[i].topicPartition().String(), "%s", why.Text))

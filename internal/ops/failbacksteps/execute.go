@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -214,7 +215,7 @@ func (p *Plan) refuse(place string, err error) {
 // commitGroups commits the groups' offsets at the source, and reports whether all commits succeeded.
 func (w Failback) commitGroups(ctx context.Context, p *Plan) bool {
 	failures := make([]error, len(p.Groups))
-	forEachConcurrently(len(p.Groups), func(i int) {
+	fanout.Each(len(p.Groups), partitionsAtOnce, func(i int) {
 		failures[i] = w.retry(ctx, func() error { return w.there().commit(ctx, p.Groups[i]) })
 	})
 	for i, err := range failures {

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -40,7 +41,7 @@ func (w Failback) lostOf(ctx context.Context, s *failbackSnapshot, chosen []mirr
 		return nil, err
 	}
 	verdicts, failures := make([]failback.Verdict, len(parts)), make([]error, len(parts))
-	forEachConcurrently(len(parts), func(i int) {
+	fanout.Each(len(parts), partitionsAtOnce, func(i int) {
 		x := parts[i]
 		e, fetch := x.topic.Failback.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
 		end := max(0, ends.Of(x.topic.Name, x.index))

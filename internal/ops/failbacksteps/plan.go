@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -199,7 +200,7 @@ func (w Failback) buildPlan(ctx context.Context) (p Plan, err error) {
 	parts := s.parts()
 	s.logs, p.Redeliveries = w.Link.LocalLogs(ctx, s.topics), p.redeliveries()
 	found, wanted := make([]partitionPlan, len(parts)), p.offsetsByPartition()
-	forEachConcurrently(len(parts), func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
+	fanout.Each(len(parts), partitionsAtOnce, func(i int) { found[i] = w.survey(ctx, s, parts[i], wanted[parts[i].topicPartition()]) })
 	after := w.Link.LocalLogs(ctx, s.topics)
 	for i, x := range parts {
 		at := x.topicPartition()

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+
+	"holdfast/internal/platform/parallel"
 )
 
 // Panic is a recovered panic, with its stack trace.
@@ -49,4 +51,11 @@ func (g *Group) Wait() {
 	if p := g.first.Load(); p != nil {
 		panic(p)
 	}
+}
+
+// Each is like parallel.Each, except that it re-raises the first panic after all calls have ended.
+func Each(n, limit int, do func(i int)) {
+	var g Group
+	parallel.Each(n, limit, func(i int) { g.first.CompareAndSwap(nil, Catch(func() { do(i) })) })
+	g.Wait()
 }

@@ -2,8 +2,8 @@ package fetcher
 
 import (
 	"runtime"
-	"sync/atomic"
 
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -35,10 +35,5 @@ func (l *leader) applyAll(q *wire.FetchRequest, answers []answer) {
 		}
 		return
 	}
-	var taken atomic.Int64
-	sideBySide(workers, func() {
-		for i := taken.Add(1) - 1; i < int64(len(answers)); i = taken.Add(1) - 1 {
-			l.apply(q, &answers[i], true)
-		}
-	})
+	parallel.Each(len(answers), workers, func(i int) { l.apply(q, &answers[i], true) })
 }

@@ -85,13 +85,3 @@ func (d *goroutines) run(a *Lane, woken chan struct{}) {
 		}
 	}
 }
-
-// sideBySide runs work n times at once, one of them on the caller's goroutine, and returns when all have ended.
-func sideBySide(n int, work func()) {
-	var others sync.WaitGroup
-	for range n - 1 {
-		others.Go(work)
-	}
-	work()
-	others.Wait()
-}

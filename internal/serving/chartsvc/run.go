@@ -4,12 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/chart"
 )
@@ -116,18 +116,14 @@ func (s *Service) announce(ctx context.Context) {
 func (s *Service) askOthers(ctx context.Context, ids []kafka.BrokerID, route string, take func(kafka.BrokerID, []byte)) {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, peerTimeout)
 	defer cancel()
-	var all sync.WaitGroup
-	for _, id := range ids {
-		if id == s.o.Self {
-			continue
+	parallel.Each(len(ids), len(ids), func(i int) {
+		if ids[i] == s.o.Self {
+			return
 		}
-		all.Go(func() {
-			if body, err := s.o.Ask(ctx, id, route); err == nil {
-				take(id, body)
-			}
-		})
-	}
-	all.Wait()
+		if body, err := s.o.Ask(ctx, ids[i], route); err == nil {
+			take(ids[i], body)
+		}
+	})
 }
 
 // step records the lags for the current step, unless that has been done. An isolated broker records nothing, because

@@ -58,3 +58,11 @@ func FixRapidSeed() {
 		panic("sizetest: the tests of this package do not use rapid: " + err.Error())
 	}
 }
+
+// Slow skips a test under -short. Call it in a test that takes more than about two seconds of processor time.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("a slow test: it runs without -short")
+	}
+}
