@@ -12,6 +12,7 @@
 //	memory.go        the memory limit of the container
 //	credential_*.go  who else can read the file of a secret
 //	owner_*.go       the owner of a file
+//	pagecache_*.go   the warning about a page cache that the broker cannot query
 //	slack_*.go       the precision of timers
 //	faults_*.go      planted faults of the network and the clock
 package machine

@@ -26,6 +26,7 @@ func Start(ctx context.Context, o node.Options) (*Running, error) {
 	if err != nil {
 		return nil, err
 	}
+	warnHiddenPageCache(o.Log)
 	go warnUnboundPorts(ctx, o.Log, o.Config.Listeners)
 	return &Running{n, make([]byte, heapFloor)}, nil
 }
