@@ -9,12 +9,15 @@ import (
 // These constants limit failed password attempts. Each pair of client address and user may fail attemptBurst times
 // in a burst, and then once per attemptInterval.
 const (
-	attemptBurst    = 10
-	attemptInterval = 5 * time.Second
-	// undelayedAttempts is how many wrong passwords are answered without an extra delay. failureDelayMax caps the
-	// delay for later failures below the 30 s request timeout of Java clients.
+	attemptBurst    = 50
+	attemptInterval = 200 * time.Millisecond
+	// undelayedAttempts is how many wrong passwords are answered without an extra delay. Each further one adds
+	// failureDelayStep, up to failureDelayMax, which is below the 30 s request timeout of Java clients.
 	undelayedAttempts = 3
+	failureDelayStep  = 5 * time.Second
 	failureDelayMax   = 25 * time.Second
+	// penaltyMax is how long after the last wrong password a pair is forgotten, at the latest.
+	penaltyMax = 10 * failureDelayStep
 	// usersPerAddressMax is how many users are tracked separately for one address. A client that tries more users
 	// is guessing names, so the remaining users share one limit.
 	usersPerAddressMax = 50
@@ -36,15 +39,18 @@ type addressAttempts struct {
 	others  attemptBucket // shared by the users beyond usersPerAddressMax
 }
 
-// attemptBucket is a leaky bucket of failed attempts. `used` is how much of attemptBurst was consumed at the time
-// `at`.
+// attemptBucket holds two leaky buckets of failed attempts. Each level is the time that the bucket needs to drain, as of `at`.
 type attemptBucket struct {
-	used float64
-	at   time.Time
+	used    time.Duration // grows by attemptInterval, and decides whether an attempt is allowed
+	penalty time.Duration // grows by failureDelayStep, and decides how late a wrong password is answered
+	at      time.Time
 }
 
-func (a *attemptBucket) usedAt(now time.Time) float64 {
-	return max(0, a.used-float64(now.Sub(a.at))/float64(attemptInterval))
+// drain lowers both levels by the time that has passed, and returns a.
+func (a *attemptBucket) drain(now time.Time) *attemptBucket {
+	passed := max(0, now.Sub(a.at))
+	a.used, a.penalty, a.at = max(0, a.used-passed), max(0, a.penalty-passed), now
+	return a
 }
 
 // Begin reports whether a password attempt from the address for the user is allowed, and counts an allowed attempt
@@ -52,29 +58,28 @@ func (a *attemptBucket) usedAt(now time.Time) float64 {
 // attempt.
 func (t *AttemptLimiter) Begin(address, user string, now time.Time) (in time.Duration, ok bool) {
 	a := t.forAddress(address).forUser(user, now)
-	used := a.usedAt(now)
-	if used+1 > attemptBurst {
-		return time.Duration((used + 1 - attemptBurst) * float64(attemptInterval)), false
+	if over := a.used - (attemptBurst-1)*attemptInterval; over > 0 {
+		return over, false
 	}
-	a.used, a.at = used+1, now
+	a.used, a.penalty = a.used+attemptInterval, min(a.penalty+failureDelayStep, penaltyMax)
 	return 0, true
 }
 
 // Succeeded refunds the attempt that Begin counted, because the password was correct.
 func (t *AttemptLimiter) Succeeded(address, user string, now time.Time) {
 	a := t.forAddress(address).forUser(user, now)
-	a.used, a.at = max(0, a.usedAt(now)-1), now
+	a.used, a.penalty = max(0, a.used-attemptInterval), max(0, a.penalty-failureDelayStep)
 }
 
-// FailureDelay returns how long to delay the reply to a wrong password: until the bucket has drained to
+// FailureDelay returns how long to delay the reply to a wrong password: until the penalty has drained to that of
 // undelayedAttempts, and at most failureDelayMax.
 //
 // With SCRAM, a client that retries an outdated password is indistinguishable from an attacker. Because such a
-// client waits for each reply, it uses only one attempt per attemptInterval and leaves the rest for clients at the
-// same address that have the new password. A client that does not wait reaches the limit in Begin.
+// client waits for each reply, it uses few attempts and leaves the rest for clients at the same address that have
+// the new password. A client that does not wait reaches the limit in Begin.
 func (t *AttemptLimiter) FailureDelay(address, user string, now time.Time) time.Duration {
-	over := t.forAddress(address).forUser(user, now).usedAt(now) - undelayedAttempts
-	return min(time.Duration(max(over, 0)*float64(attemptInterval)), failureDelayMax)
+	over := t.forAddress(address).forUser(user, now).penalty - undelayedAttempts*failureDelayStep
+	return min(max(over, 0), failureDelayMax)
 }
 
 // forAddress returns the entry for a client address and marks it as recently used. If there is none, it creates an
@@ -99,17 +104,17 @@ func (t *AttemptLimiter) forAddress(address string) *addressAttempts {
 
 func (o *addressAttempts) forUser(user string, now time.Time) *attemptBucket {
 	if a, ok := o.users[user]; ok {
-		return a
+		return a.drain(now)
 	}
 	if len(o.users) >= usersPerAddressMax {
 		for name, a := range o.users {
-			if a.usedAt(now) == 0 {
+			if a.drain(now); a.used == 0 && a.penalty == 0 {
 				delete(o.users, name)
 			}
 		}
 	}
 	if len(o.users) >= usersPerAddressMax {
-		return &o.others
+		return o.others.drain(now)
 	}
 	a := &attemptBucket{at: now}
 	o.users[user] = a

@@ -311,11 +311,11 @@ func TestTries_ByAddressAndUser(t *testing.T) {
 	for begin("10.0.0.1", "alice") {
 		count++
 	}
-	if count != 10 || !begin("10.0.0.2", "alice") || !begin("10.0.0.1", "bob") {
+	if count != 50 || !begin("10.0.0.2", "alice") || !begin("10.0.0.1", "bob") {
 		t.Errorf("%d tries at once; others are slowed down too", count)
 	}
 	in, _ := tries.Begin("10.0.0.1", "alice", now)
-	if now = now.Add(in); !begin("10.0.0.1", "alice") || begin("10.0.0.1", "alice") {
+	if now = now.Add(in); in != time.Second/5 || !begin("10.0.0.1", "alice") || begin("10.0.0.1", "alice") {
 		t.Errorf("after %v there is not one more try", in)
 	}
 	for range 1000 { // Successful logins are never throttled.

@@ -3,6 +3,7 @@ package api_test
 import (
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,18 +93,23 @@ func TestLogin_EndsWithItsUser(t *testing.T) {
 	})
 }
 
-// A client retries an outdated password on three connections as fast as it can. It must be rate-limited like a
-// password guesser, while logins with the right password still succeed promptly.
+// Clients retry an outdated password as fast as they can. The delay must slow them down, while logins with the right
+// password still succeed promptly.
 func TestLogin_AnOldPasswordLocksNobodyOut(t *testing.T) {
+	retryOldPassword(t, 3, 10+120/5)
+	retryOldPassword(t, 40, 10+40*5)
+}
+
+func retryOldPassword(t *testing.T, connections int, triesMax int64) {
 	bubble(t, func(t *testing.T) {
 		l := startLogins(t)
 		defer l.stop()
 		end := time.Now().Add(2 * time.Minute)
 		var stale sync.WaitGroup
-		var tries [3]int
-		for i := range tries {
+		var tries atomic.Int64
+		for range connections {
 			stale.Go(func() {
-				for ; time.Now().Before(end); tries[i]++ {
+				for ; time.Now().Before(end); tries.Add(1) {
 					x, _ := l.plainly("alice", "old")
 					x.hangUpNow()
 				}
@@ -120,7 +126,7 @@ func TestLogin_AnOldPasswordLocksNobodyOut(t *testing.T) {
 			}
 		}
 		stale.Wait()
-		if n := tries[0] + tries[1] + tries[2]; n > 10+120/5 {
+		if n := tries.Load(); n > triesMax {
 			t.Errorf("%d wrong passwords in two minutes", n)
 		}
 	})

@@ -266,18 +266,18 @@ func TestLogin_Guessing(t *testing.T) {
 		}
 		var guessers sync.WaitGroup // the guesses run concurrently
 		defer guessers.Wait()
-		for i := range 10 {
+		for i := range 50 {
 			guessers.Go(func() {
 				if got := try("\x00alice\x00guess"); !strings.HasPrefix(got, "58") {
 					t.Errorf("guess %d: %s", i, got)
 				}
 			})
 		}
-		<-time.After(time.Second)
+		<-time.After(100 * time.Millisecond)
 		if got := try(asAlice) + ", " + try(asBob); got != "closed, 0" {
-			t.Errorf("after ten guesses: %s", got)
+			t.Errorf("after 50 guesses: %s", got)
 		}
-		<-time.After(5 * time.Second)
+		<-time.After(200 * time.Millisecond)
 		if got := try(asAlice); got != "0" {
 			t.Errorf("later: %s", got)
 		}

@@ -7,7 +7,7 @@ const (
 	// and their authentication must not delay heartbeats.
 	cpuDivisor = 4
 	// slotsMax is the maximum number of concurrent PLAIN checks, and of concurrent SCRAM checks. A check in
-	// progress counts as a failed attempt, and a host may have only ten of those per user. The limit keeps many
+	// progress counts as a failed attempt, and a host may have only 50 of those per user. The limit keeps many
 	// clients on one host that authenticate at once from being locked out.
 	slotsMax = 4
 )

@@ -109,7 +109,7 @@ func TestAdminGate_TakesTheUsersOfTheCluster(t *testing.T) {
 				t.Errorf("%s as %q with %q while rules are %s: %d, want %d: %s", x.path, x.user, x.password, x.mode, got, x.want, body)
 			}
 		}
-		for range 20 {
+		for range 60 {
 			read(r, "operator", authority, "/metrics", "ann", "wrong")
 		}
 		if got, _ := read(r, "operator", authority, "/metrics", "ann", "of ann"); got != 429 {
