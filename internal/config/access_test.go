@@ -2,6 +2,7 @@ package config
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"holdfast/internal/protocol/kafka"
@@ -36,6 +37,15 @@ func TestAccess_FollowsTheFileAndTheCluster(t *testing.T) {
 	}
 	if _, _, err := Load(Sources{File: parsed(t, authorizer+"super.users=bob\n")}); err == nil {
 		t.Error("a super user without a type is accepted")
+	}
+}
+
+func TestAccess_RefusalOfEnforceInTheFileNamesTheAuthorizer(t *testing.T) {
+	for mode, want := range map[string]bool{SecurityEnforce: true, SecurityObserve: false} {
+		_, _, err := Load(Sources{File: parsed(t, "security.mode="+mode)})
+		if err == nil || strings.Contains(err.Error(), "authorizer.class.name="+standardAuthorizer) != want {
+			t.Errorf("security.mode=%s: %v", mode, err)
+		}
 	}
 }
 

@@ -433,8 +433,12 @@ func (b *Broker) checkCluster() []*ValueError {
 	}
 	for _, key := range append(FloorKeys(), SecurityModeKey) {
 		if text := b.layers.static[key]; text != "" {
-			return []*ValueError{{Key: key, Value: clip(text), Cause: "the whole cluster shares it: run `" +
-				shell.Holdfast("cluster config set", key+"="+clip(text)).String() + "` while the cluster is running"}}
+			cause := "the whole cluster shares it: run `" + shell.Holdfast("cluster config set", key+"="+clip(text)).String() +
+				"` while the cluster is running"
+			if key == SecurityModeKey && text == SecurityEnforce {
+				cause += ". To enforce ACLs from the first start, replace this setting with authorizer.class.name=" + standardAuthorizer
+			}
+			return []*ValueError{{Key: key, Value: clip(text), Cause: cause}}
 		}
 	}
 	if text := b.layers.static[DeletionPausedKey]; text != "" {
