@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"syscall"
 )
 
@@ -90,8 +91,11 @@ func (OS) Stat(name string) (Info, error) {
 	return Info{Size: s.Size(), IsDir: s.IsDir(), Shared: shared(s), Modified: s.ModTime(), Inode: inodeOf(s), Device: deviceOf(s)}, nil
 }
 
-// SyncDir implements FS.
+// SyncDir implements FS. It does nothing on Windows, which cannot fsync a directory and runs no broker.
 func (OS) SyncDir(name string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
 	d, err := os.Open(name)
 	if err != nil {
 		return mapError(err)
