@@ -59,7 +59,7 @@ func TestArchive_AShorterHistorySaysWhatItDeletes(t *testing.T) {
 	first := a.point()
 	a.run("topic delete orders --now -y").want(t, 0)
 	a.point()
-	const set, loss = "cluster config set ", "with the only copy of the purged topic(s) orders"
+	const set, loss = "cluster config set ", "with the only copy of the purged topic orders"
 	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "goes from 3d to 14ms", loss)
 	putBack := hide(t, a.store)
 	a.run(set+"archive.history.ms=14 --dry-run").want(t, 0, "permanently deletes the restore points that are older than about 14ms")

@@ -194,7 +194,7 @@ func TestExit_StatusesOfTheCommandLine(t *testing.T) {
 		{"topic recover here -p 9 -b " + addr, 2, "has 3 partitions"},
 		{"topic recover here -p 0 -b " + addr, 1, "knows of no missing record"},
 		{"cluster config set max.connections=5 --broker 99 -b " + addr, 1, "--broker 99: no such broker is running"},
-		{"cluster config set compression.type=lz4 --broker 0 -b " + addr, 0, "compression.type=lz4 for broker(s) 0 on " + addr},
+		{"cluster config set compression.type=lz4 --broker 0 -b " + addr, 0, "compression.type=lz4 for broker 0 on " + addr},
 		{"consume gone -b " + addr, 1, "topic gone"},
 		{"consume zz.* -r -b " + addr, 1, "no topic matches"},
 		{"consume here -p 9 -b " + addr, 2, "has 3 partitions"},
@@ -370,7 +370,7 @@ func TestHealth_ATopicThatGrowsMeanwhile(t *testing.T) {
 	t.Parallel()
 	c, addr := fake(t, "t")
 	tells(c, "min.insync.replicas", "2", 1)
-	hf(t, "", "cluster", "health", "-b", addr).want(t, 0, "healthy: 1 broker(s)", "0 that refuse writes")
+	hf(t, "", "cluster", "health", "-b", addr).want(t, 0, "healthy: 1 broker", "0 that refuse writes")
 	tells(c, "min.insync.replicas", "2", 4)
 	hf(t, "", "cluster", "health", "-b", addr).want(t, 10, "topic t, partition 0,1,2: writes are refused")
 }
@@ -408,7 +408,7 @@ func TestHealth_WaitsForAClusterThatStarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	(<-health).want(t, 0, "healthy: 1 broker(s)")
+	(<-health).want(t, 0, "healthy: 1 broker")
 }
 
 // Groups are listed by each broker for itself: one that does not tell is named.
@@ -470,9 +470,9 @@ func TestConfigCheck_StartupFailsOnlyForWhatStopsABroker(t *testing.T) {
 	starts := []string{"min.insync.replicas=1", "num.partitons=3", "mirror.link.old.bootstrap.servers=old:9092",
 		"mirror.link.old.security.protocol=SSL", "mirror.link.old.ssl.truststore.location=/nonexistent"}
 	hf(t, "", "config", "check", properties(t, starts...)).want(t, 10, "unsafe 1, refused 1")
-	hf(t, "", "config", "check", "--startup", properties(t, starts...)).want(t, 0, "0 setting(s) would keep a broker from starting")
+	hf(t, "", "config", "check", "--startup", properties(t, starts...)).want(t, 0, "0 settings would keep a broker from starting")
 	hf(t, "", "config", "check", "--startup", properties(t, append(starts, "log.retention.hours=7d")...)).
-		want(t, 10, "refused   log.retention.hours=7d", "1 setting(s)")
+		want(t, 10, "refused   log.retention.hours=7d", "1 setting")
 	noKeys := properties(t, "listeners=SSL://:9093", "ssl.keystore.type=PEM", "ssl.keystore.location=/nonexistent")
 	hf(t, "", "config", "check", "--startup", noKeys).want(t, 10, "refused   ssl.keystore.location")
 }

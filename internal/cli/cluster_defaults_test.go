@@ -130,7 +130,7 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 			t.Errorf("%s: status %d, want %q: %s", line, code, count, said)
 		}
 	}
-	const three = "This permanently deletes at most 3 record(s) of t that exist now on"
+	const three = "This permanently deletes at most 3 existing records of t on"
 	refused("cluster config set log.retention.ms=0", three)
 	refused("cluster config set --delete log.retention.ms", three)
 	refused("cluster config set log.cleanup.policy=compact", "This permanently deletes")
@@ -143,5 +143,5 @@ func TestDefaults_ALowerOneIsCountedAndConfirmed(t *testing.T) {
 	at("", "cluster config set --delete log.retention.ms --broker 1").want(t, 0, "warning: "+three)
 	refused("cluster config set --delete deletion.paused", three)
 	refused("cluster config set --delete log.retention.ms", "")
-	refused("topic alter own --delete retention.ms", "at most 1 record(s) of own")
+	refused("topic alter own --delete retention.ms", "at most 1 existing record of own")
 }

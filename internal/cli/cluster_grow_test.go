@@ -63,7 +63,7 @@ func (p cliCluster) awaitSays(line, text string) {
 func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	t.Parallel()
 	p := startFilled(t, 5, 0)
-	p.run("cluster drain 3 4 5 --yes").want(t, 1, "has 3 replicas, and only 2 broker(s) would stay", "Nothing has moved")
+	p.run("cluster drain 3 4 5 --yes").want(t, 1, "has 3 replicas, and only 2 brokers would stay", "Nothing has moved")
 	p.run("cluster drain 5 --dry-run").want(t, 0, "6 -> 0")
 	if n := p.replicas()[5]; n != 6 {
 		t.Fatalf("after a refusal and a dry run, broker 5 has %d of its 6 replicas", n)
@@ -92,7 +92,7 @@ func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	p.Addresses = p.Addresses[:3]
 	p.awaitSays("cluster moves", "down")
 	p.run("cluster decommission 4 --yes --wait 5m").want(t, 0, "removed broker 4")
-	p.run("cluster health --wait 5m").want(t, 0, "3 broker(s)")
+	p.run("cluster health --wait 5m").want(t, 0, "3 brokers")
 	p.run("cluster moves").want(t, 0, "Decommissioned: 4,5")
 	p.run("cluster decommission 4 --cancel").want(t, 0)
 	p.run("cluster moves").want(t, 0, "Decommissioned: 5")
@@ -109,19 +109,19 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 	p.settle()
 	p.run("cluster drain 4 --yes").want(t, 1, "needs feature level 11")
 	p.run("cluster decommission 4 9").want(t, 1, "has no broker 9")
-	p.run("cluster decommission 3 4").want(t, 1, "only 2 broker(s) would stay")
+	p.run("cluster decommission 3 4").want(t, 1, "only 2 brokers would stay")
 	p.run("cluster decommission 4 --dry-run").want(t, 0, "The votes go to 1,2,3", "nothing was changed")
 	p.run("cluster decommission 4 9 --yes --ignore-unknown --wait=5m").want(t, 0, "safe to stop")
 	p.settle()
 
 	p.run("topic elect orders -p 0 --leader 4").want(t, 1, "broker 4 cannot lead orders/0", "Nothing was changed")
-	p.run("topic move orders -p 0 --to 1,2,3 --wait 5m").want(t, 0, "are on brokers [1 2 3]")
+	p.run("topic move orders -p 0 --to 1,2,3 --wait 5m").want(t, 0, "1 partition is on brokers [1 2 3]")
 	p.settle()
 	p.run("topic elect orders --partition 0 --leader 3 --dry-run").want(t, 0, "would-elect", "replicas [1 2 3] -> [3 1 2]")
 	p.run("topic elect orders -p 0 --leader 3").want(t, 0, "orders/0: elected")
 	p.settle()
 	p.awaitSays("topic elect orders -p 0 --dry-run", "nothing-to-do (broker 3 leads)")
-	p.run("topic move orders -p 0 --to 4,1,2 --wait 5m").want(t, 0, "to copy", "are on brokers [4 1 2]")
+	p.run("topic move orders -p 0 --to 4,1,2 --wait 5m").want(t, 0, "to copy", "1 partition is on brokers [4 1 2]")
 	p.settle()
 	p.run("topic move orders -p 0 --to 3,1,2 --wait 5m").want(t, 0)
 	p.settle()
@@ -131,7 +131,7 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 	for range 2 {
 		p.run("cluster decommission 4 --unregister --wait 5m").want(t, 0)
 	}
-	p.run("cluster health --wait 5m").want(t, 0, "3 broker(s)")
+	p.run("cluster health --wait 5m").want(t, 0, "3 brokers")
 	p.wantAllRecords()
 }
 

@@ -18,10 +18,10 @@ func TestHealth_WhileReplicasMove(t *testing.T) {
 	hf(t, records, "produce", "t", "-z", "none", "-b", p.Addresses[0]).want(t, 0)
 
 	p.run("cluster drain 3 --yes --detach").want(t, 0)
-	p.Await("the move is under way", func() bool { return strings.Contains(p.run("cluster moves").out, "1 reassignment(s) under way") })
+	p.Await("the move is under way", func() bool { return strings.Contains(p.run("cluster moves").out, "1 reassignment under way") })
 	p.run("cluster health --wait 5m").want(t, 0, "healthy")
 	p.Await("info counts no replica as missing", func() bool { return strings.Contains(p.run("cluster info").out, "Under-replicated:  0") })
-	p.run("cluster moves").want(t, 0, "1 reassignment(s) under way")
+	p.run("cluster moves").want(t, 0, "1 reassignment under way")
 
 	p.run("cluster drain 3 --cancel").want(t, 0)
 	p.Await("the move is given up", func() bool { return !strings.Contains(p.run("cluster moves").out, "under way") })

@@ -23,7 +23,7 @@ func TestClusterConfig_ShowsWhatIsInForce(t *testing.T) {
 
 	at("topic create t -p 1").want(t, 0)
 	hf(t, "a\nb\n", "produce", "t", "-b", addr).want(t, 0)
-	at("cluster config set log.retention.bytes=0 --dry-run").want(t, 0, "about 2 record(s) of t", "would be set")
+	at("cluster config set log.retention.bytes=0 --dry-run").want(t, 0, "about 2 existing records of t", "would be set")
 	at("cluster config set log.retention.bytes=much --dry-run").want(t, 1, "log.retention.bytes")
 	at("cluster config get log.retention.bytes").want(t, 0, "log.retention.bytes=-1 (built in)")
 
@@ -45,8 +45,8 @@ func TestClusterConfig_SaysWhatHasNoEffect(t *testing.T) {
 	const rate = "follower.replication.throttled.rate"
 	const removes = "cluster config set --delete " + rate + " --broker 1"
 	at("cluster config set "+rate+"=5000 --broker 1").want(t, 0)
-	at("cluster config set "+rate+"=9000").want(t, 0, "no effect on broker(s) 1", removes)
-	at("cluster config set --delete "+rate).want(t, 0, "no effect on broker(s) 1")
+	at("cluster config set "+rate+"=9000").want(t, 0, "no effect on broker 1", removes)
+	at("cluster config set --delete "+rate).want(t, 0, "no effect on broker 1")
 	for _, line := range []string{"cluster config set num.partitions=2", removes, "cluster config set " + rate + "=9000"} {
 		if r := at(line).want(t, 0); strings.Contains(r.err, "no effect") {
 			t.Errorf("%s: %s", line, r.err)

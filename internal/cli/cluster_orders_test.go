@@ -171,7 +171,7 @@ func TestOrders(t *testing.T) {
 		"a person says yes":     {line: "drain 4", typed: "yes\n", after: drains, order: wire.IntentDrain, says: []string{"drained"}},
 		"past an election": {line: "drain 4 -y", after: drains, order: wire.IntentDrain,
 			change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.RequestTimedOut} },
-			says:   []string{"10 reassignment(s) and 10.0 GiB left, about 5m", "the cluster does not answer", "broker 4: drained"}},
+			says:   []string{"10 reassignments and 10.0 GiB left, about 5m", "the cluster does not answer", "broker 4: drained"}},
 		"the time is up": {line: "drain 4 -y --wait 0s", after: []reassignment.Status{stuck}, order: wire.IntentDrain, code: 1,
 			says: []string{"not finished after 0s", "it has no leader", "`holdfast cluster drain 4 --cancel`"}},
 		"detached": {line: "drain 4 -y --detach", after: drains[:1], order: wire.IntentDrain, says: []string{"begun"}},
@@ -184,7 +184,7 @@ func TestOrders(t *testing.T) {
 		"until it is removed": {line: "decommission 4 --unregister", after: []reassignment.Status{holding("leaving", 0), gone},
 			order: wire.IntentDecommission, says: []string{"is running: stop it", "removed broker 4"}},
 		"a balance": {line: "balance -y", after: []reassignment.Status{balancing(holding("staying", 3)), election, holding("staying", 0)},
-			order: wire.IntentBalance, says: []string{"3 reassignment(s)", "the balance has ended"}},
+			order: wire.IntentBalance, says: []string{"3 reassignments", "the balance has ended"}},
 		"even already": {line: "balance", change: func(o *scriptedCluster) { o.preview = o.now }, says: []string{"nothing to do"}},
 		"a rack stays full": {line: "balance", says: []string{"still 99% full", "add a broker in rack b"},
 			change: func(o *scriptedCluster) {

@@ -25,7 +25,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 	p := startWithPages(t)
 	p.run("cluster demote 9").want(t, 1, "the cluster has no broker 9", "Nothing has changed")
 	p.run("cluster demote 3").want(t, 0, "broker 3 is demoted")
-	p.awaitSays("cluster health", "3 partition(s) go on without it")
+	p.awaitSays("cluster health", "3 partitions go on without it")
 	p.awaitSays("cluster can-stop 1", "promote 3")
 	p.awaitSays("doctor", "broker 3 is demoted")
 	p.run("cluster demote 2").want(t, 1, "only one broker can be")

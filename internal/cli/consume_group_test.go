@@ -30,7 +30,7 @@ func TestConsumeGroup_BeginsWhereItStopped(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
-	hf(t, "", b("group", "describe", "g")...).want(t, 0, "Empty", "0 record(s)")
+	hf(t, "", b("group", "describe", "g")...).want(t, 0, "Empty", "0 records")
 	hf(t, "", b("consume", "t", "-g", "g", "-p", "0")...).want(t, 2, "the group decides")
 	hf(t, "", b("consume", "t", "-g", "g", "-o", ":end")...).want(t, 2, "group seek")
 	hf(t, "", b("consume", "t", "-O", "yaml")...).want(t, 2, "json or jsonl")
@@ -114,7 +114,7 @@ func TestConsumeGroup_Kill9LosesNothing(t *testing.T) {
 	hf(t, "last\n", "produce", "t", "-b", addr).want(t, 0)
 	await(t, "the group has come to the end", func() bool {
 		return strings.Contains(readFile(t, file.Name()), "last\n") &&
-			strings.Contains(hf(t, "", "group", "describe", "g", "-b", addr).out, " 0 record(s)")
+			strings.Contains(hf(t, "", "group", "describe", "g", "-b", addr).out, " 0 records")
 	})
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -184,7 +184,7 @@ func outlive(t *testing.T, committed bool) {
 	if n := strings.Count(c.err.String(), "the group continued without this member;"); n > 1 {
 		t.Errorf("it is said %d times that one assignment is lost:\n%s", n, c.err)
 	}
-	hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Empty", "Lag:             0 record(s)")
+	hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Empty", "Lag:             0 records")
 }
 
 // What trying again does not mend ends consume.

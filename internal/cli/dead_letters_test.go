@@ -58,11 +58,11 @@ func TestDeadLetters_AgainAndAgain(t *testing.T) {
 	q.run("group", "resend", q.name, "-y", "--topic", "other").want(t, 0, "Not picked:      1", "no job was sent")
 	q.run("group", "resend", "misspelt", "-y", "--from", "dlq.again").want(t, 0, "has no dead letters of group misspelt")
 	q.run("group", "resend", q.name, "-y", "--to", "dlq.again").want(t, 11, "name a retry topic")
-	q.run("group", "resend", q.name, "-y", "--topic", q.name, "--cause", "rejected", "--since", "-1h").want(t, 0, "sent 1 job(s)")
+	q.run("group", "resend", q.name, "-y", "--topic", q.name, "--cause", "rejected", "--since", "-1h").want(t, 0, "sent 1 job")
 	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
 	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })
 	q.run("group", "config", "set", q.name, "--delete", "errors.deadletterqueue.topic.name").want(t, 0)
-	q.run("group", "resend", q.name, "-y", "--from", "dlq.again", "--cause", "exhausted").want(t, 0, "sent 1 job(s)")
+	q.run("group", "resend", q.name, "-y", "--from", "dlq.again", "--cause", "exhausted").want(t, 0, "sent 1 job")
 	q.wantFigures(lag.ShareStats{Waiting: 1, DeadLetters: 2, Attempts: lag.Attempts{Redeliveries: 4}})
 
 	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.again",
@@ -161,7 +161,7 @@ func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
 	if out := q.run("doctor", "--topic", q.name).out; !strings.Contains(out, "1 dead letter is left") {
 		t.Errorf("the doctor omits a dead letter that the group's total lacks: %s", out)
 	}
-	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
+	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job")
 	if got := q.take("1"); got[0][0] != 1 {
 		t.Errorf("the worker gets %v", got)
 	}
@@ -213,12 +213,12 @@ func TestDeadLetters_ThoseThatAreLeftAndExpiredAreCounted(t *testing.T) {
 	if out := q.run("doctor", "--topic", q.name).out; !strings.Contains(out, "1 dead letter is left") {
 		t.Error(out)
 	}
-	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
+	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job")
 	q.run("group", "describe", q.name).want(t, 0, "  Not resent:    0")
 	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
 	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })
 	q.run("topic", "trim", "dlq.expiring", "-p", "0", "-o", "2", "-y").want(t, 0)
-	const expired = "2 dead letter(s), of which 1 had not been resent"
+	const expired = "2 dead letters, of which 1 had not been resent"
 	q.run("group", "describe", q.name).want(t, 0, expired)
 	q.run("group", "resend", q.name, "-y").want(t, 0, expired, "raise retention.ms")
 	if out := q.run("doctor", "--topic", q.name, "-O", "json").out; !strings.Contains(out, "dead-letters-expired") {
@@ -247,5 +247,5 @@ func TestDeadLetters_AnAbortedJobIsMarkedAndNotResent(t *testing.T) {
 	q.run("consume", "dlq.aborted", "-o", ":end", "-f", "jsonl").want(t, 0, "__dlq.errors.transactional", "__dlq.errors.timestamp",
 		strconv.FormatInt(job.Timestamp.UnixMilli(), 10))
 	q.run("group", "resend", q.name, "-y").want(t, 11, "uncommitted")
-	q.run("group", "resend", q.name, "-y", "--force").want(t, 0, "sent 1 job(s)")
+	q.run("group", "resend", q.name, "-y", "--force").want(t, 0, "sent 1 job")
 }

@@ -59,7 +59,7 @@ func TestTopicDescribe_SaysWhatIsUnknown(t *testing.T) {
 	})
 	for _, format := range []string{"text", "json"} {
 		hf(t, "", "topic", "describe", "*", "--short", "-O", format, "-b", addr).
-			want(t, 11, "warning: the offsets of 5 of 6 partition(s) are unknown: its leader has not told the offsets")
+			want(t, 11, "warning: the offsets of 5 of 6 partitions are unknown: its leader has not told the offsets")
 	}
 }
 
@@ -95,5 +95,5 @@ func TestGroupDescribe_GroupsOfAPartitionShareAFetch(t *testing.T) {
 	code.Store(int32(kerr.TopicAuthorizationFailed.Code))
 	hf(t, "", "group", "describe", "g*", "-b", addr).want(t, 0, "? behind")
 	code.Store(int32(kerr.KafkaStorageError.Code))
-	hf(t, "", "group", "describe", "g*", "-b", addr).want(t, 11, "warning: BEHIND of 50 of 50 group(s) is unknown")
+	hf(t, "", "group", "describe", "g*", "-b", addr).want(t, 11, "warning: BEHIND of 50 of 50 groups is unknown")
 }

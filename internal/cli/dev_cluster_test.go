@@ -118,9 +118,10 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 		hf(t, "w\n", "produce", "t", "-p", partition, "--acks", "1", "-b", addresses).want(t, 0)
 	}
 	for _, as := range []string{ready.Brokers[0].Admin, strings.Replace(ready.Brokers[0].Admin, "127.0.0.1", "localhost", 1)} {
-		hf(t, "", "topic", "describe", "t", "-b", addresses, "--admin", as).want(t, 0, "3 batch(es) with acks=1", "3 with acks=1 from client id") // each leader counts its own
+		hf(t, "", "topic", "describe", "t", "-b", addresses, "--admin", as).
+			want(t, 0, "3 batches with acks=1", "3 with acks=1 from client id") // each leader counts its own
 	}
-	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 brokers")
 	hf(t, "", "cluster", "controllers", "-b", addresses).want(t, 0, "leads", "votes", ready.Brokers[2].Listener)
 	for set, why := range map[string]string{"1,2": "2 voters", "1,2,9": "no such broker", "2,2,2": "listed twice"} {
 		hf(t, "", "cluster", "controllers", "--set", set, "-b", addresses).want(t, 1, why)
@@ -130,7 +131,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 	hf(t, "", "cluster", "controllers", "--set", "3,2,1", "-b", addresses).want(t, 0, "1  "+ready.Brokers[0].Listener)
 	hf(t, "", "cluster", "controllers", "--set", "auto", "-b", addresses).want(t, 0, "leads")
 	hf(t, "", "cluster", "unregister", "2", "-b", addresses).want(t, 1, "is running: stop it first")
-	hf(t, "", "cluster", "decommission", "3", "-b", addresses).want(t, 1, "has 3 replicas, and only 2 broker(s) would stay")
+	hf(t, "", "cluster", "decommission", "3", "-b", addresses).want(t, 1, "has 3 replicas, and only 2 brokers would stay")
 	hf(t, "", "cluster", "decommission", "9", "-b", addresses).want(t, 1, "has no broker 9")
 	hf(t, "", "cluster", "unregister", "two", "-b", addresses).want(t, 2, "not a broker id")
 
@@ -152,7 +153,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 	if back := dev.next("back"); back.Broker != 2 {
 		t.Errorf("%+v", back)
 	}
-	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", addresses).want(t, 0, "healthy: 3 brokers")
 	r := hf(t, "", "consume", "t", "-o", ":end", "-f", `%v\n`, "-b", addresses).want(t, 0)
 	if n := strings.Count(r.out, "\n"); n != 7 {
 		t.Errorf("%d records, want 7: %q", n, r.out)
@@ -216,7 +217,7 @@ func TestDev_GrowsFromOneBroker(t *testing.T) {
 	hf(t, "", "topic", "alter", "old", "--replicas", "4", "-b", at).want(t, 2, "the cluster has only 3 brokers")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "--dry-run", "-b", at).want(t, 0, "would-alter")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "-b", at).want(t, 0, "replicas: 1 -> 3")
-	hf(t, "", "cluster", "health", "--wait", "5m", "-b", at).want(t, 0, "healthy: 3 broker(s)")
+	hf(t, "", "cluster", "health", "--wait", "5m", "-b", at).want(t, 0, "healthy: 3 brokers")
 	hf(t, "", "topic", "describe", "old", "-b", at).want(t, 0, "1,2,3")
 	hf(t, "", "topic", "alter", "old", "-r", "3", "-b", at).want(t, 0, "nothing-to-do")
 	if err := syscall.Kill(ready.Brokers[2].PID, syscall.SIGKILL); err != nil {

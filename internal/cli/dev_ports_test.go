@@ -51,7 +51,7 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 			running = append(running, cmd)
 		}
 		all := strings.Join(ports, ",")
-		hf(t, "", "cluster", "health", "--wait", "5m", "-b", all).want(t, 0, "healthy: 3 broker(s)")
+		hf(t, "", "cluster", "health", "--wait", "5m", "-b", all).want(t, 0, "healthy: 3 brokers")
 		hf(t, "d\n", "produce", "t", "-b", all).want(t, 0, "acknowledged=1")
 		for _, cmd := range running {
 			if err := cmd.Process.Signal(os.Interrupt); err != nil {

@@ -90,7 +90,7 @@ func TestDev_TheGuideToTieredStorage(t *testing.T) {
 	d.run("", "topic list -O wide").want(t, 0, "STORED SIZE")
 	d.run("", "archive status -O wide").want(t, 0, "Tiered: ", "TIERED TOPIC")
 	d.run("", "schema check events").want(t, 0, "(1000 evicted records) from the store")
-	d.run("", "topic alter events --set retention.bytes=1000000").want(t, 0, "1000 evicted record(s)")
+	d.run("", "topic alter events --set retention.bytes=1000000").want(t, 0, "1000 evicted records")
 	d.wantPage("/metrics", `holdfast_tier_stored_bytes{topic="events"}`, "holdfast_tier_stuck_partitions 0")
 	d.wantPage("/topics/events/partitions", "Where the records are", "offsets 0 to 999")
 	d.wantPage("/topics/events/records?value=7", "(1000 evicted records) from the store")

@@ -122,14 +122,14 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}})
 	p.run("topic create weak -r 1 -c min.insync.replicas=1 -c durability=page-cache").want(t, 0)
 	p.run("topic create strict -r 3 -c min.insync.replicas=3 -c acks.policy=allow").want(t, 0)
-	p.Await("the doctor sees both", func() bool { return strings.Contains(p.run("doctor").out, "can lose: 2 topic(s); 2 can lose") })
+	p.Await("the doctor sees both", func() bool { return strings.Contains(p.run("doctor").out, "can lose: 2 topics; 2 can lose") })
 	p.run("doctor").want(t, 10, "All brokers run on one machine", "CAN STOP: topic strict", "fix:  holdfast topic alter weak -r 3")
 	p.run("doctor -t nothing").want(t, 1, "topic nothing")
 
 	p.run("topic move strict --to 1,2").want(t, 2, "has 3 replicas")
 	p.run("topic move weak --to 9").want(t, 2, "9 is down, unknown or only a controller")
 	p.run("topic move weak --to 1,1").want(t, 2, "different brokers")
-	p.run("topic move weak -p 1 --to 1").want(t, 2, "has 1 partition(s)")
+	p.run("topic move weak -p 1 --to 1").want(t, 2, "has 1 partition")
 	p.run("topic move strict --to 3,2,1 --dry-run").want(t, 0, "would-move")
 	for _, to := range []string{"1", "2"} {
 		p.run("topic move weak -p 0 --to "+to).want(t, 0)

@@ -67,7 +67,7 @@ var varying = []struct {
 	{regexp.MustCompile(`"(timestamp|behind_ms)": ?\d+`), `"$1": N`},
 	{regexp.MustCompile(`((?m)behind_ms: )\d+`), "${1}N"},
 	{regexp.MustCompile(`holdfast-[0-9a-f]{32}`), "MEMBER"},
-	{regexp.MustCompile(`(record\(s\), )\S+ behind`), "${1}N behind"},
+	{regexp.MustCompile(`(records?, )\S+ behind`), "${1}N behind"},
 	{regexp.MustCompile(`((?m)^orders +1 +2 +3 +1 +)\S+ +`), "${1}N "},
 	{regexp.MustCompile(`go1\.[\w.]+`), "GO"},
 	{regexp.MustCompile(` +\n`), "\n"},

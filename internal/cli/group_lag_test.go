@@ -38,7 +38,7 @@ func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
 			}
 			hf(t, "", "group", "list", "-O", "json", "-b", addr).want(t, 0, `"lag": -1`)
 			r := hf(t, "", "group", "describe", "g", "-b", addr).want(t, 11, "Lag:             unknown\n", "UNKNOWN_SERVER_ERROR",
-				"warning: the lag of 1 of 1 group(s) is unknown")
+				"warning: the lag of 1 of 1 group is unknown")
 			if strings.Contains(r.out, "no longer exists") {
 				t.Errorf("%s", r.out)
 			}

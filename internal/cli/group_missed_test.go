@@ -17,7 +17,7 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 	at("produce shop").want(t, 0)
 	at("group seek billing --topic shop --to 1 --yes").want(t, 0)
 	at("topic trim shop --offset 3 --yes").want(t, 0)
-	await(t, "the gap is stored", func() bool { return strings.Contains(at("group describe billing").out, "has missed 2 offset(s)") })
+	await(t, "the gap is stored", func() bool { return strings.Contains(at("group describe billing").out, "has missed 2 offsets") })
 	at("group seek billing --to end --yes").want(t, 0)
 	const seek = "holdfast group seek billing --topic shop -p 0 --to 3 --yes"
 	at("group describe billing").want(t, 0, "1 to 2", "trim", "3 to 4", seek, "holdfast group accept billing")
@@ -25,7 +25,7 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 	at("doctor --topic shop").want(t, 10, `group "billing" has missed records`, seek)
 	at("group accept nobody --yes").want(t, 1)
 	at("group accept billing --topic other --yes").want(t, 0, "no missed records")
-	at("group accept billing --dry-run").want(t, 0, "would-accept (2 missed offset(s)")
+	at("group accept billing --dry-run").want(t, 0, "would-accept (2 missed offsets")
 	at("topic alter shop --set retention.bytes=1 --yes").want(t, 0)
 	at("group seek billing --to start").want(t, 0, "due for deletion")
 

@@ -101,7 +101,7 @@ func TestGroup_LifeOfOne(t *testing.T) {
 	cl := member(t, addr, "g1", "t", 4)
 	hf(t, "", b("group", "ls")...).want(t, 0, "g1", "Stable")
 	hf(t, "", b("group", "list", "--states", "Empty", "-O", "json")...).want(t, 0, "[]")
-	hf(t, "", b("group", "describe", "g1")...).want(t, 0, "Stable", "Members:         1", "6 record(s)", "member")
+	hf(t, "", b("group", "describe", "g1")...).want(t, 0, "Stable", "Members:         1", "6 records", "member")
 	r := hf(t, "", b("group", "describe", "g1", "-O", "json")...).want(t, 0)
 	var groups []struct {
 		Lag      int64
@@ -119,7 +119,7 @@ func TestGroup_LifeOfOne(t *testing.T) {
 		t.Errorf("%+v", g)
 	}
 	// A group with members is moved and deleted by nobody.
-	hf(t, "", b("group", "seek", "g1", "--to", "start")...).want(t, 1, "1 member(s): member at", "Stop its consumers first")
+	hf(t, "", b("group", "seek", "g1", "--to", "start")...).want(t, 1, "1 member: member at", "Stop its consumers first")
 	hf(t, "", b("group", "delete", "g1", "--yes")...).want(t, 1, "NON_EMPTY_GROUP", "Stop its consumers first")
 	hf(t, "", b("group", "offset-delete", "g1", "-t", "t", "--yes")...).want(t, 1, "GROUP_SUBSCRIBED_TO_TOPIC")
 	cl.Close()
@@ -222,11 +222,14 @@ func TestTopicDescribe_SizeRateAndWeakAcks(t *testing.T) {
 	defer end(t, cmd)
 	hf(t, "", "topic", "create", "t", "-p", "2", "-b", addr).want(t, 0)
 	hf(t, "a\n", "produce", "t", "-p", "1", "--acks", "1", "-b", addr).want(t, 0)
-	hf(t, "", "topic", "describe", "t", "-b", addr).want(t, 0, "Size:", " B", "1 batch(es) with acks=1, 0 with acks=0") // admin.listen says where
-	hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", admin, "--rate", "50ms").want(t, 0, "1 batch(es) with acks=1, 0 with acks=0", `1 with acks=1 from client id "holdfast`, "0.0 record(s)/s")
-	hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", "127.0.0.1:1").want(t, 0, "1 batch(es) with acks=1", "not counted: 127.0.0.1:1: connection refused; is that the broker's admin listener", "0.02 record(s)/s in the last minute")
+	hf(t, "", "topic", "describe", "t", "-b", addr).
+		want(t, 0, "Size:", " B", "1 batch with acks=1, 0 with acks=0") // admin.listen says where
+	hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", admin, "--rate", "50ms").
+		want(t, 0, "1 batch with acks=1, 0 with acks=0", `1 with acks=1 from client id "holdfast`, "0.0 records/s")
+	hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", "127.0.0.1:1").want(t, 0, "1 batch with acks=1",
+		"not counted: 127.0.0.1:1: connection refused; is that the broker's admin listener", "0.02 records/s in the last minute")
 	for _, as := range []string{"http://" + admin, "http://" + admin + "/", "http://" + admin + "/metrics"} {
-		hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", as).want(t, 0, "1 batch(es) with acks=1")
+		hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", as).want(t, 0, "1 batch with acks=1")
 	}
 	hf(t, "", "topic", "describe", "t", "-b", addr, "--admin", addr).want(t, 0, "not counted: "+addr+" does not speak HTTP")
 	hf(t, "", "topic", "describe", "t", "-b", addr, "--rate", "-2s").want(t, 2, "--rate -2s: expected a duration")

@@ -207,7 +207,7 @@ func TestMirror_ExcludesTopics(t *testing.T) {
 	t.Parallel()
 	s := startSites(t, 1)
 	s.old.run("topic create orders carts tmp-1 -p 1").want(t, 0)
-	s.new.mirror("check old --exclude tmp-.*,tpm").want(t, 0, "2 with 2 partition(s)", `"tpm" matches no topic`)
+	s.new.mirror("check old --exclude tmp-.*,tpm").want(t, 0, "2 with 2 partitions", `"tpm" matches no topic`)
 	s.new.mirror("create old --topics .* --exclude tmp-.* -y").want(t, 0, "2 mirrors created", "leaves out 1 topic of the source: tmp-1")
 	if r := s.new.mirror("verify old --exclude carts").want(t, 0, "orders"); strings.Contains(r.out, "carts") {
 		t.Error(r.out)

@@ -40,8 +40,8 @@ func TestMisread_NoRowGoesWithoutAWord(t *testing.T) {
 	addr := startTxnBroker(t).address
 	hf(t, "", "topic", "create", "t", "-p", "2", "-b", addr).want(t, 0)
 	for in, says := range map[string][]string{
-		"a,b\n1,2\n,\n3,4\n":      {"1 empty row(s)", "line 3", "acknowledged=2"},
-		"a\n1\n\n\"\"\n2\n\n":     {"3 empty row(s)", "line 3", "acknowledged=2"},
+		"a,b\n1,2\n,\n3,4\n":      {"1 empty row", "line 3", "acknowledged=2"},
+		"a\n1\n\n\"\"\n2\n\n":     {"3 empty rows", "line 3", "acknowledged=2"},
 		"a,b\n1,2\n\ufeffa,b\n":   {"line 3", "repeats"},
 		"My orders\nid;name\n1;x": {"line 2", "one column"},
 	} {
@@ -49,7 +49,7 @@ func TestMisread_NoRowGoesWithoutAWord(t *testing.T) {
 	}
 	hf(t, "a,b\n1,5\" disk\n2,x\n3,y\n", "produce", "t", "--csv", "-b", addr).want(t, 1, "line 2", `bare "`)
 	seek := []string{"group", "seek", "g", "--from-file", "-", "-b", addr}
-	hf(t, "t,0,1\nt,1,1,200\n", seek...).want(t, 0, "1 row(s) of other groups", "line 2")
+	hf(t, "t,0,1\nt,1,1,200\n", seek...).want(t, 0, "1 row of another group", "line 2")
 	hf(t, "t,0,,1\n", seek...).want(t, 2, "line 1")
 	hf(t, "t,0,1\"2\n", seek...).want(t, 2, "line 1")
 }

@@ -110,9 +110,9 @@ func TestProduceEncode_TakesOrdinaryFilesAndCountsTombstones(t *testing.T) {
 	registeredID(t, addr, "t-value", orderSchema(""))
 	registeredID(t, addr, "t-key", `"string"`)
 	run("n\r\n1\r\n\r\n", "produce", "t", "--encode", "--csv", "--key-column", "n").want(t, 0, "acknowledged=1 ")
-	run("\n{\"n\":2}\n \n", "produce", "t", "--encode").want(t, 0, "skipped 2 blank line(s)", "acknowledged=1 ")
+	run("\n{\"n\":2}\n \n", "produce", "t", "--encode").want(t, 0, "skipped 2 blank lines", "acknowledged=1 ")
 	run("\n{}\n", "produce", "t", "--encode").want(t, 1, "input line 2")
 	run("", "consume", "t", "--decode", "-o", ":end", "-f", `%k %v;`).want(t, 0, `"1" {"n":1}; {"n":2};`)
-	run("\n", "produce", "t", "--encode", "-Z", "--transaction").want(t, 0, "wrote 1 tombstone(s)")
-	run(`{"key":"k","value":null}`, "produce", "t", "-f", "jsonl").want(t, 0, "wrote 1 tombstone(s)")
+	run("\n", "produce", "t", "--encode", "-Z", "--transaction").want(t, 0, "wrote 1 tombstone")
+	run(`{"key":"k","value":null}`, "produce", "t", "-f", "jsonl").want(t, 0, "wrote 1 tombstone")
 }

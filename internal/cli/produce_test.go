@@ -200,7 +200,7 @@ func TestProduce_ProgressOnATerminal(t *testing.T) {
 			if terminal {
 				c.err.wait(t, "\r\x1b[Kacknowledged 0, pending 2, failed 0")
 			}
-			c.err.wait(t, "2 record(s) not acknowledged")
+			c.err.wait(t, "2 records not acknowledged")
 			release()
 			if code := <-done; code != 0 {
 				t.Errorf("status %d", code)
@@ -225,7 +225,7 @@ func TestProduce_SaysWhatItWaitsFor(t *testing.T) {
 	go func() { done <- c.run(t, "produce", "t", "-b", addr) }()
 	c.err.wait(t, "waiting for "+addr)
 	c.err.wait(t, "NOT_ENOUGH_REPLICAS")
-	c.err.wait(t, "2 record(s) not acknowledged")
+	c.err.wait(t, "2 records not acknowledged")
 	h.Remove()
 	if code := <-done; code != 0 || !strings.HasSuffix(c.err.String(), "acknowledged=2 failed=0 unknown=0\n") {
 		t.Errorf("status %d: %s", code, c.err)
@@ -261,7 +261,7 @@ func TestProduce_OneSignalWaitsTheSecondGivesUp(t *testing.T) {
 	}
 	c.err.wait(t, "waiting for")
 	c.interrupts <- os.Interrupt
-	c.err.wait(t, "waiting up to 10s for 3 pending record(s)")
+	c.err.wait(t, "waiting up to 10s for 3 pending records")
 	c.interrupts <- os.Interrupt
 	code := <-done
 	if code != 11 || !strings.HasSuffix(c.err.String(), "acknowledged=0 failed=0 unknown=3\n") {
@@ -358,7 +358,7 @@ func TestProduce_GiveUpAfter(t *testing.T) {
 	stall(cluster)
 	givesUp(t, "a\n", saying(t, "connection refused"), "produce", "t", "--give-up-after", "300ms", "-b", "127.0.0.1:1").want(t, 1,
 		"gave up after 300ms (--give-up-after) and sent nothing: 127.0.0.1:1: connection refused", "acknowledged=0 failed=0 unknown=0")
-	givesUp(t, "a\n", saying(t, "1 record(s) not acknowledged"), "produce", "t", "--give-up-after", "300ms", "-b", addr).
+	givesUp(t, "a\n", saying(t, "1 record not acknowledged"), "produce", "t", "--give-up-after", "300ms", "-b", addr).
 		want(t, 11, "acknowledged=0 failed=0 unknown=1")
 }
 
@@ -400,7 +400,7 @@ func TestProduce_ResumeRemembersHowTheInputReads(t *testing.T) {
 	cluster, addr := fake(t, "t")
 	file := filepath.Join(t.TempDir(), "left")
 	h := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Topic: "t", Count: -1})
-	givesUp(t, "2:b;1:a;", saying(t, "2 record(s) not acknowledged"), "produce", "t", "-f", `%p:%v;`, "-k", "key", "-H", "h:v",
+	givesUp(t, "2:b;1:a;", saying(t, "2 records not acknowledged"), "produce", "t", "-f", `%p:%v;`, "-k", "key", "-H", "h:v",
 		"--give-up-after", "300ms", "-b", addr, "--unacked-file", file).want(t, 11, "unknown=2")
 	h.Remove()
 	hf(t, "", "produce", "other", "--resume", file, "-b", addr).want(t, 2, "belong to topic t")
@@ -498,7 +498,7 @@ func TestProduce_GivingUpSaysWhatBecameOfEveryRecord(t *testing.T) {
 	c, addr := fake(t, "t")
 	release, _ := stall(c)
 	defer release()
-	givesUp(t, "a\nb\n", saying(t, "2 record(s) not acknowledged"), "produce", "t", "-p", "0", "--timeout", "300ms", "-b", addr).
+	givesUp(t, "a\nb\n", saying(t, "2 records not acknowledged"), "produce", "t", "-p", "0", "--timeout", "300ms", "-b", addr).
 		want(t, 11, "gave up after 300ms", "2 got no answer in time", "acknowledged=0 failed=0 unknown=2")
 }
 

@@ -69,7 +69,7 @@ func TestProducer_ChoosesAndBounds(t *testing.T) {
 	if r := p.run("cluster health").want(t, 0, "and 3 more"); strings.Count(r.out, "! failed sends") != 10 {
 		t.Errorf("health: %s", r.out)
 	}
-	p.run("doctor").want(t, 10, "8 more producer(s)")
+	p.run("doctor").want(t, 10, "8 more producers")
 	for _, line := range []string{"cluster health", "doctor", "producer list -O wide"} {
 		if out := p.run(line).out; !strings.Contains(out, `a\nforged`) || strings.Contains(out, "\nforged") {
 			t.Errorf("%s: %s", line, out)

@@ -35,7 +35,7 @@ func TestProfile_NamesClusters(t *testing.T) {
 	in(append(env, "HOLDFAST_BROKERS="+one), 0, "in-one", "topic", "list")
 	in(append(env, "HOLDFAST_BROKERS="+two), 0, "in-one", "topic", "list", "-b", one)
 	in(append(env, "HOLDFAST_BROKERS="+two), 0, "in-one", "topic", "list", "--profile", "one")
-	in(append(env, "HOLDFAST_PROFILE=one"), 2, "record(s) on one ("+one+") cannot be undone", "topic", "delete", "in-one")
+	in(append(env, "HOLDFAST_PROFILE=one"), 2, "records on one ("+one+") cannot be undone", "topic", "delete", "in-one")
 	in(append(env, "HOLDFAST_PROFILE=one"), 0, "in-two: would-delete (3 partitions, about 0 records) on "+two, "topic", "delete", "in-two", "--dry-run", "-b", two)
 	in(env, 2, "there is no profile", "topic", "list", "--profile", "none")
 	in(env, 0, "profile one is in use", "profile", "use", "one")

@@ -197,9 +197,9 @@ func blockedPipe(q queue) {
 	go func() { done <- c.runTo(q.t, never, q.args(q.worker()...)...) }()
 	<-blocked
 	q.wantFigures(lag.ShareStats{InFlight: 3})
-	q.run("group", "seek", q.name, "--to", "end", "--execute").want(q.t, 1, "1 member(s)")
+	q.run("group", "seek", q.name, "--to", "end", "--execute").want(q.t, 1, "1 member")
 	c.interrupts <- os.Interrupt
-	if code := <-done; code != 0 || !strings.Contains(c.err.String(), "3 record(s) go back") {
+	if code := <-done; code != 0 || !strings.Contains(c.err.String(), "3 records go back") {
 		q.t.Errorf("status %d: %s", code, c.err)
 	}
 	q.wantFigures(lag.ShareStats{Waiting: 3})
@@ -231,7 +231,7 @@ func seekAndDelete(q queue) {
 	q.run("group", "seek", "copy", "--to-group", q.name, "--export").want(q.t, 0, "seek,0,0")
 	q.run("group", "seek", q.name, "--to", "4", "--execute").want(q.t, 0, "offsets reset")
 	q.wantFigures(lag.ShareStats{Waiting: 1, Accepted: 2})
-	q.run("group", "delete", q.name, "--dry-run").want(q.t, 0, "share group", "unfinished: 1 record(s)")
+	q.run("group", "delete", q.name, "--dry-run").want(q.t, 0, "share group", "unfinished: 1 record")
 	q.run("group", "offset-delete", q.name, "--topic", q.name, "--yes").want(q.t, 0, "seek/0: deleted")
 	if g := q.described(); len(g.Offsets) > 0 {
 		q.t.Errorf("%+v", g.Offsets)

@@ -82,7 +82,7 @@ func TestSchemaMoving_TheGuide(t *testing.T) {
 	g.here = strings.NewReplacer("http://registry:8081", from.url, "http://other:8081", to.url, "schemas.json", file)
 	g.run(4)
 	fromFile := startOtherRegistry(t)
-	fromFile.run("schema import -y "+file).want(t, 0, "3 id(s)")
+	fromFile.run("schema import -y "+file).want(t, 0, "3 ids")
 	for _, r := range []*otherRegistry{to, fromFile} {
 		for _, route := range []string{"/schemas?deleted=true", "/config/price"} {
 			if got, want := r.must("GET", route, ""), from.must("GET", route, ""); got != want {
@@ -124,7 +124,7 @@ func TestSchemaMoving_InheritedMetadataGoesIntoAFileOrIsNamed(t *testing.T) {
 	here, to, file := startOtherRegistry(t), startOtherRegistry(t), filepath.Join(t.TempDir(), "schemas.json")
 	here.must("POST", "/subjects/s/versions", `{"schema":"\"int\"","metadata":{"properties":{"owner":"shop"}}}`)
 	here.must("POST", "/subjects/s/versions", `{"schema":"\"long\""}`)
-	r := here.run("schema export -y --partial "+to.url).want(t, 1, `inherited metadata of 1 version(s) of subject "s"`)
+	r := here.run("schema export -y --partial "+to.url).want(t, 1, `inherited metadata of 1 version of subject "s"`)
 	if strings.Contains(r.out, "not there") {
 		t.Errorf("more than the metadata is missing: %s", r.out)
 	}
@@ -146,7 +146,7 @@ func TestSchemaMoving_NamesWhatItCannotTake(t *testing.T) {
 	importFile(`{"format":"holdfast-schemas/1","hidden":2}`, "").want(t, 1, "hidden")
 	mixed := `{"format":"holdfast-schemas/1","schemas":[{"id":1,"schema":"\"long\""},{"id":9,"schema":"{"}]}`
 	importFile(mixed, "").want(t, 1, "id 9 cannot be taken", "Nothing was changed")
-	importFile(mixed, "--partial").want(t, 1, "imported from", "1 id(s)")
+	importFile(mixed, "--partial").want(t, 1, "imported from", "1 id")
 	here.run("schema import -y "+other.url).want(t, 1, "id 1 stands for another schema here")
 	here.run("schema export -y "+other.url).want(t, 1, "id 1 stands for another schema there")
 	r := here.run("schema import -y "+strings.Replace(other.url, "//", "//ann:hush@", 1)+"/moved").want(t, 1, "HTTP 302")

@@ -122,7 +122,7 @@ func TestSchema_OnlyErasingMakesCheckFail(t *testing.T) {
 	schema("", "delete t-value --permanent --yes").want(t, 0, "permanently")
 	schema("", "delete order --permanent --yes").want(t, 0, "permanently")
 	schema("", "list --deleted -O json").want(t, 0, "[]")
-	schema("", "check t").want(t, 0, "3 record(s) read", "1 resolved, 0 missing")
+	schema("", "check t").want(t, 0, "3 records read", "1 resolved, 0 missing")
 	write(&kgo.Record{Key: []byte("k"), Headers: []kgo.RecordHeader{{Key: decode.KeyHeader, Value: []byte("?")}}})
 	schema("", "check t").want(t, 11, "malformed")
 	schema("", "check t --values-only").want(t, 0)

@@ -15,24 +15,24 @@ func TestTopicCompact(t *testing.T) {
 	at("a 1\nb 1\na 2\na 3\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
 	at("no key\n", "produce", "prices", "-p", "1").want(t, 0)
 	at("", "topic", "compact", "prices").want(t, 1, "is not compacted", "--set cleanup.policy=compact")
-	at("", "topic", "compact", "prices", "--dry-run").want(t, 0, "2 of 5 record(s) have a newer one with the same key; 1 have no key")
-	at("", "topic", "compact", "prices", "--dry-run", "-p", "2").want(t, 2, "has 2 partition(s)")
+	at("", "topic", "compact", "prices", "--dry-run").want(t, 0, "a newer record with the same key replaces 2 of 5 records; 1 has no key")
+	at("", "topic", "compact", "prices", "--dry-run", "-p", "2").want(t, 2, "has 2 partitions")
 	at("", "topic", "compact", "price").want(t, 1, "price")
 	c := newCall("no\n")
 	c.inTTY = true
 	if code := c.run(t, "topic", "alter", "prices", "--set", "cleanup.policy=compact", "-b", addr); code != 1 ||
-		!strings.Contains(c.err.String(), "permanently deletes about 2 of the 5 record(s) of prices") ||
-		!strings.Contains(c.err.String(), "about 1 record(s) have no key, and stay") {
+		!strings.Contains(c.err.String(), "permanently deletes about 2 of the 5 existing records of prices") ||
+		!strings.Contains(c.err.String(), "about 1 record has no key, and stays") {
 		t.Fatalf("status %d: %s", code, c.err)
 	}
 	at("", "topic", "alter", "prices", "--set", "cleanup.policy=compact", "--yes").want(t, 0, "altered")
 	at("", "topic", "describe", "prices").want(t, 0, "LIVE KEYS", "never", "waits for the segment that is being written")
-	at("", "topic", "compact", "prices").want(t, 0, "prices: compacted", "2 live key(s) and 0 tombstone(s)")
+	at("", "topic", "compact", "prices").want(t, 0, "prices: compacted", "2 live keys and 0 tombstones")
 	if got := at("", "consume", "prices", "-p", "0", "-o", "start", "-n", "2", "-f", `%o:%k=%v\n`).want(t, 0); got.out != "1:b=1\n3:a=3\n" {
 		t.Errorf("the topic holds %q", got.out)
 	}
 	at("", "topic", "describe", "prices", "-O", "json").want(t, 0, `"live_keys": 2`, `"last_round_removed": 2`, `"state": "clean"`)
-	at("", "topic", "compact", "prices").want(t, 0, "2 live key(s)") // nothing is left to compact
+	at("", "topic", "compact", "prices").want(t, 0, "2 live keys") // nothing is left to compact
 
 	at("a 4\n", "produce", "prices", "-p", "0", "-f", `%k %v\n`).want(t, 0)
 	at("", "topic", "alter", "prices", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
@@ -41,7 +41,7 @@ func TestTopicCompact(t *testing.T) {
 	at("", "topic", "create", "pricey").want(t, 0)
 	at("", "topic", "create", "priced", "--set", "cleanup.policy=compact", "--set", "min.compaction.lag.ms=3600000").want(t, 0)
 	at("a 1\na 2\n", "produce", "priced", "-f", `%k %v\n`).want(t, 0)
-	at("", "topic", "compact", "price?").want(t, 0, "nothing-to-do", "compaction waits for min.compaction.lag.ms", "2 live key(s)")
+	at("", "topic", "compact", "price?").want(t, 0, "nothing-to-do", "compaction waits for min.compaction.lag.ms", "2 live keys")
 	at("", "cluster", "config", "set", "log.cleaner.enable=false").want(t, 0)
 	at("", "topic", "compact", "prices").want(t, 1, "is paused", "log.cleaner.enable=true")
 }
@@ -76,7 +76,7 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
 	at("", "topic", "create", "kv", "--set", "cleanup.policy=compact").want(t, 0)
 	at("a 1\na 2\nb 1\na 3\n", "produce", "kv", "-f", `%k %v\n`).want(t, 0)
-	at("", "topic", "compact", "kv").want(t, 0, "2 live key(s)")
+	at("", "topic", "compact", "kv").want(t, 0, "2 live keys")
 	for not, settings := range map[string][]string{
 		"This permanently deletes": {"--set", "cleanup.policy=compact,delete"},
 		"records older than":       {"--set", "retention.ms=1"},
@@ -89,7 +89,7 @@ func TestTopicAlter_OfACompactedTopic(t *testing.T) {
 		}
 	}
 	at("", "topic", "alter", "kv", "--dry-run", "--set", "cleanup.policy=delete", "--set", "retention.ms=0").want(t, 0,
-		"at most 2 record(s)")
+		"at most 2 existing records")
 	at("", "topic", "trim", "kv", "-o", "end", "--dry-run").want(t, 1, "kv cannot be trimmed", "compact,delete")
 	at("", "topic", "alter", "kv", "--dry-run", "-p", "2").want(t, 0, "more partitions move keys")
 	at("", "topic", "add-partitions", "kv", "--dry-run", "-n", "1").want(t, 0, "more partitions move keys")

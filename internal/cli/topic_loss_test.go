@@ -14,7 +14,7 @@ func TestTopicAlter_CountsWhatItDeletes(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "a\nb\nc\n", "produce", "t", "-p", "0", "-b", addr).want(t, 0)
 	hf(t, "", "consume", "t", "-g", "billing", "-n", "1", "-b", addr).want(t, 0)
-	counted := "This permanently deletes at most 3 record(s) of t that exist now (2 unread by group billing) on " + addr
+	counted := "This permanently deletes at most 3 existing records of t (2 unread by group billing) on " + addr
 	line := []string{"topic", "alter", "t", "--set", "retention.ms=1", "-b", addr}
 	hf(t, "", append(line, "--dry-run")...).want(t, 0, counted, "would-alter")
 	asked := func(answer string, code int, says string, args ...string) {

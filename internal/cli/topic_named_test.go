@@ -28,19 +28,20 @@ func TestNamedGroups_PlansSayWhatWaits(t *testing.T) {
 	at("topic alter orders -s retention.groups=billing").want(t, 0, "empty -> billing").without(t, "warning")
 	at("topic describe orders").want(t, 0, "Retention waits for: group billing  (without a limit)")
 	at("topic delete orders --dry-run").want(t, 0, "also those that wait for group billing")
-	at("topic alter orders -s retention.ms=0 --dry-run").want(t, 0, "except those that wait for group billing", "at most 1 record(s)").
+	at("topic alter orders -s retention.ms=0 --dry-run").want(t, 0, "except those that wait for group billing",
+		"at most 1 existing record").
 		without(t, "unread by")
 
 	// A group in retention.groups that has no committed offsets blocks retention of all records.
 	at("topic alter orders --append retention.groups=audit -s retention.ms=0").want(t, 0, `no group "audit"`).without(t, "exist now")
 	at("topic alter orders --subtract retention.groups=audit --dry-run").
-		want(t, 0, "no longer wait for group audit", "at most 1 record(s) of orders that exist now (1 unread by group audit)")
-	const all = "at most 4 record(s) of orders that exist now (4 unread by group audit, 3 unread by group billing)"
+		want(t, 0, "no longer wait for group audit", "at most 1 existing record of orders (1 unread by group audit)")
+	const all = "at most 4 existing records of orders (4 unread by group audit, 3 unread by group billing)"
 	at("topic alter orders --delete retention.groups --dry-run").want(t, 0, all)
 	at("topic alter orders -s retention.groups.max.ms=0 --dry-run").want(t, 0, all)
 	at("topic alter orders -s retention.groups.max.ms=3600000 --dry-run").want(t, 0, "older than 1h no longer").without(t, "exist now")
 	at("topic alter orders --subtract retention.groups=audit -s retention.groups.max.ms=3600000 --dry-run").
-		want(t, 0, "at most 1 record(s)")
+		want(t, 0, "at most 1 existing record")
 	asked := newCall("no\n")
 	asked.inTTY = true
 	if code := asked.run(t, "topic", "alter", "orders", "--delete", "retention.groups", "-b", addr); code != 1 {

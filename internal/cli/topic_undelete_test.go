@@ -82,7 +82,7 @@ func TestTopicPurge_KeepsNothing(t *testing.T) {
 	at("topic delete orders --now --yes").want(t, 0, "orders: deleted on", "still kept", "topic purge orders")
 	at("topic create orders -p 1").want(t, 0)
 	before := deletedIn(t, at)
-	at("topic purge orders").want(t, 2, "Purging 3 deleted topic(s)", "cannot be undone")
+	at("topic purge orders").want(t, 2, "Purging 3 deleted topics", "cannot be undone")
 	at("topic purge orders --dry-run").want(t, 0, "orders: would-purge")
 	at("topic purge orders other --yes").want(t, 1, "is called other")
 	at("topic purge x* --yes").want(t, 1, "matches x*")

@@ -18,7 +18,7 @@ func TestRecover_WithoutGivesUpALostReplicaOnlyWhereRecordsAreMissing(t *testing
 	recoverWithout := func(broker string) result {
 		return run("", "topic", "recover", "orders", "-p", "0", "--without", broker, "--reason", "fire", "--execute")
 	}
-	c.await("cluster health", "healthy: 3 broker(s)")
+	c.await("cluster health", "healthy: 3 brokers")
 	run("", "topic", "create", "orders", "-p", "1", "-r", "2").want(t, 0)
 	c.await("topic move orders --to 1,3 --yes --wait 1m", "it is on brokers [1 3]")
 	run("a\nb\n", "produce", "orders").want(t, 0)

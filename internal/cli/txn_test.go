@@ -86,7 +86,7 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	if r := b.run("", "txn describe stalled").want(t, 0, "transaction version 2", loss); strings.Contains(r.out, "txn abort") {
 		t.Errorf("an abort is offered for an open transaction: %s", r.out)
 	}
-	b.run("", "group describe g").want(t, 0, "Lag:             3 record(s)", "Stable lag:      1 record(s)",
+	b.run("", "group describe g").want(t, 0, "Lag:             3 records", "Stable lag:      1 record",
 		"Held back by:    transaction stalled (Ongoing) for ", "STABLE-LAG")
 	b.run("", "group seek g --to end").want(t, 0, "a transaction has been open since offset 1")
 	b.run("", "consume t --read-committed -o :end").want(t, 0, "is read up to offset 1")
@@ -120,7 +120,7 @@ func TestTxn_AnOperatorFindsAndEndsOne(t *testing.T) {
 	b.run("", "txn list --all").want(t, 0, "stalled", "CompleteAbort")
 
 	b.run("", "group seek g --to 3 --execute").want(t, 0) // only the transaction marker is left unread
-	b.run("", "group describe g").want(t, 0, "Lag:             0 record(s), 0s behind")
+	b.run("", "group describe g").want(t, 0, "Lag:             0 records, 0s behind")
 }
 
 func TestProduceTransaction_WritesAllOrNothing(t *testing.T) {
@@ -259,7 +259,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 		t.Errorf("slow holds both partitions and is a member, but has %d rows:\n%s", owned, r.out)
 	}
 	b.run("", "group describe g -O json").want(t, 0, `"target_assignment"`, `"releasing_ms"`)
-	b.run("", "group seek g --to start").want(t, 1, "is Reconciling with 2 member(s)")
+	b.run("", "group seek g --to start").want(t, 1, "is Reconciling with 2 members")
 	b.run("", "group delete g --yes").want(t, 1, "NON_EMPTY_GROUP")
 	b.run("", "group offset-delete g --topic t --yes").want(t, 1, "GROUP_SUBSCRIBED_TO_TOPIC")
 	close(release)

@@ -89,7 +89,7 @@ func TestUserApply_TheFileOfTheGuide(t *testing.T) {
 		t.Fatal(err)
 	}
 	less := "{name: billing, password_file: " + password + ", mechanisms: SCRAM-SHA-512, acls: [{allow: read, group: billing}]}"
-	x.apply(less).want(t, 0, "unchanged", "have 6 ACL(s)")
+	x.apply(less).want(t, 0, "unchanged", "have 6 ACLs")
 	x.apply(less, "--prune").want(t, 2, "deny read on topic orders-raw", "--yes")
 	x.apply(less, "--prune", "--dry-run", "-O", "json").want(t, 0, "would-delete")
 	if got := x.state(); got != full {
@@ -109,13 +109,13 @@ func TestUserApply_TheFileOfTheGuide(t *testing.T) {
 
 func TestUserApply_SaysThatAUserWithoutAPasswordIsNotCreated(t *testing.T) {
 	x := newApplyRig(t)
-	const note = "such as user ghost, have no SCRAM password"
+	const note = "a SCRAM password for 1 user, such as user ghost"
 	x.apply("{name: ghost}").want(t, 0, "user ghost | absent", note)
 	const withACL = "{name: ghost, acls: [{allow: read, topic: t}]}"
 	x.apply(withACL).want(t, 0, "user ghost | created", note)
 	x.apply(withACL).want(t, 0, "user ghost | unchanged", note)
 	x.apply("{name: known, password: hunter}").want(t, 0, "created")
-	if r := x.apply("{name: known}").want(t, 0, "user known | unchanged"); strings.Contains(r.err, "no SCRAM password") {
+	if r := x.apply("{name: known}").want(t, 0, "user known | unchanged"); strings.Contains(r.err, "has a SCRAM password") {
 		t.Errorf("a user with a password gets the note: %s", r.err)
 	}
 }

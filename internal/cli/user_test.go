@@ -78,7 +78,7 @@ func TestUser_LifeOfOne(t *testing.T) {
 	user("", "delete", "alice", "--dry-run").want(t, 0, "would-delete")
 	user("", "delete", "alice", "bob", "--yes").want(t, 1, "no user bob", "Nobody was deleted")
 	hf(t, "", append([]string{"acl", "create", "alice", "--allow", "read", "--topic", "orders"}, login...)...).want(t, 0)
-	user("", "delete", "alice", "=,\"x y", "--yes").want(t, 0, "alice: deleted", "1 ACL(s)", "acl delete alice")
+	user("", "delete", "alice", "=,\"x y", "--yes").want(t, 0, "alice: deleted", "1 ACL", "acl delete alice")
 	if got := user("", "list").want(t, 0); strings.Contains(got.out, "alice") {
 		t.Errorf("still there: %s", got.out)
 	}
@@ -248,8 +248,8 @@ func TestOperator_SeesHowTheClusterIs(t *testing.T) {
 		}
 		at := []string{"-b", addr, "-X", "broker.secret.file=" + secret}
 		hf(t, "", append([]string{"cluster", "config", "set", "security.mode=enforce"}, at...)...).want(t, 0)
-		seen := hf(t, "", append([]string{"cluster", "health"}, at...)...).want(t, 0, "healthy: 1 broker(s)")
-		if strings.Contains(seen.out, "unknown") || listener == "PLAINTEXT" && !strings.Contains(seen.out, "1 partition(s) of 1 topic(s)") {
+		seen := hf(t, "", append([]string{"cluster", "health"}, at...)...).want(t, 0, "healthy: 1 broker")
+		if strings.Contains(seen.out, "unknown") || listener == "PLAINTEXT" && !strings.Contains(seen.out, "1 partition of 1 topic") {
 			t.Errorf("%s: %s", listener, seen.out)
 		}
 		hf(t, "", append([]string{"cluster", "controllers"}, at...)...).want(t, 0, "leads")

@@ -4,6 +4,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/admin"
 )
 
@@ -38,8 +39,9 @@ func (n *Node) missedChecks() (list []finding.Finding) {
 		if x.IsNamed {
 			named = ", which retention.groups names,"
 		}
-		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %d offset(s) of topic %s. See `%s`; `%s` ends this warning",
-			x.Group, named, x.Offsets, x.Topic, shell.Holdfast("group describe", x.Group), shell.Holdfast("group accept", x.Group)))
+		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %s of topic %s. See `%s`; `%s` ends this warning", x.Group,
+			named, units.Plural(x.Offsets, "offset"), x.Topic, shell.Holdfast("group describe", x.Group),
+			shell.Holdfast("group accept", x.Group)))
 	}
 	return list
 }

@@ -40,7 +40,7 @@ func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
 	if len(list) != 1 || list[0].Severity != finding.Warning {
 		t.Fatalf("%+v", list)
 	}
-	for _, want := range []string{`"a"`, "2 partition(s)", "1m", "it does not exist", "holdfast group config get a"} {
+	for _, want := range []string{`"a"`, "2 partitions", "1m", "it does not exist", "holdfast group config get a"} {
 		if !strings.Contains(list[0].Text, want) {
 			t.Errorf("%q is missing: %s", want, list[0].Text)
 		}

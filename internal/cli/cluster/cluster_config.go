@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 func (a *app) clusterConfigCommand() *cobra.Command {
@@ -209,7 +210,7 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 	}
 	where := "on " + a.Target
 	if len(brokers) > 0 {
-		where = fmt.Sprintf("for broker(s) %s %s", topics.IDs(brokers), where)
+		where = fmt.Sprintf("for %s %s %s", units.Noun(len(brokers), "broker"), topics.IDs(brokers), where)
 	}
 	for _, c := range changes {
 		switch {

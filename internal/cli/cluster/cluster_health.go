@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 )
 
 const healthLong = `The exit status is 0 if all is well, 10 if there is a problem (each is printed), and 1 if no broker
@@ -102,8 +103,9 @@ func (a *app) printHealth(h health.Health) error {
 		if !h.Healthy {
 			verdict = "NOT healthy"
 		}
-		fmt.Fprintf(out, "%s: %d broker(s), %d partition(s) of %d topic(s); %d without a leader, %d that refuse writes, %d with a replica not in sync\n",
-			verdict, h.Brokers, h.Partitions, h.Topics, h.Leaderless, h.Refusing, h.UnderReplicated)
+		fmt.Fprintf(out, "%s: %s, %s of %s; %d without a leader, %s writes, %d with a replica not in sync\n", verdict,
+			units.Plural(h.Brokers, "broker"), units.Plural(h.Partitions, "partition"), units.Plural(h.Topics, "topic"), h.Leaderless,
+			units.PluralAs(h.Refusing, "that refuses", "that refuse"), h.UnderReplicated)
 		reasons := h.Summary
 		if wide {
 			reasons = h.Reasons

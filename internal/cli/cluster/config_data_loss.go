@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -51,7 +52,7 @@ func (a *app) allowDefaults(ctx context.Context, adm *kadm.Client, changes []kad
 		return nil
 	}
 	if more := len(losses) - lossTopicsShown; more > 0 {
-		losses = append(losses[:lossTopicsShown], fmt.Sprintf("records of %d more topic(s)", more))
+		losses = append(losses[:lossTopicsShown], "records of "+units.Plural(more, "more topic"))
 	}
 	return a.Allow(yes, fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(losses, "; "), a.Target))
 }

@@ -91,13 +91,14 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history ti
 	if x.Points == 0 {
 		return ""
 	}
-	loss := fmt.Sprintf("%d restore point(s), all from before %s", x.Points, time.UnixMilli(int64(x.Oldest)).UTC().Format(time.RFC3339))
+	loss := fmt.Sprintf("%s from before %s",
+		units.Plural(x.Points, "restore point"), time.UnixMilli(int64(x.Oldest)).UTC().Format(time.RFC3339))
 	var names []string
 	for _, t := range x.Topics {
 		names = append(names, display.Clean(t.Name))
 	}
 	if len(names) > 0 {
-		loss += ", with the only copy of the purged topic(s) " + display.SomeNames(names)
+		loss += ", with the only copy of the purged " + units.Noun(len(names), "topic") + " " + display.SomeNames(names)
 	}
 	if x.Partial {
 		loss += ", and perhaps with the only copy of other purged topics"

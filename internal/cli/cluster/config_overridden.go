@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // warnOfIgnored warns about changed settings that have no effect in Holdfast and are accepted only because Kafka's
@@ -55,12 +56,14 @@ func warnOfOutranked(ctx context.Context, a *app, adm *kadm.Client, changes []ka
 	}
 	for _, c := range changes {
 		if own := owners[c.Name]; len(own) > 0 {
-			a.Talk("warning: this has no effect on broker(s) %s: their own value of %s wins. `%s` removes it", topics.IDs(own), c.Name,
+			a.Talk("warning: this has no effect on %s %s: a broker's own value of %s wins. `%s` removes it", units.Noun(len(own), "broker"),
+				topics.IDs(own), c.Name,
 				shell.Holdfast("cluster config set").With("--delete", c.Name, "--broker", display.Joined(own, ",")))
 		}
 	}
 	if len(silent) > 0 {
-		a.Talk("warning: broker(s) %s did not say whether they have a value of their own, which would win", topics.IDs(silent))
+		a.Talk("warning: %s %s did not answer, and may have a per-broker value, which would win",
+			units.Noun(len(silent), "broker"), topics.IDs(silent))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 // legacyStepTimeout limits one step of a legacy decommission. A step may wait a minute for new voters.
@@ -41,8 +42,8 @@ func (o *legacyDecommission) plan(d removalPlanner) (work bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	o.Talk("Below feature level %d this command reassigns the replicas itself, all at once and without a throttle: %d partition(s).",
-		meta.LevelMoves, len(moves))
+	o.Talk("Below feature level %d this command reassigns the replicas itself, all at once and without a throttle: %s.",
+		meta.LevelMoves, units.Plural(len(moves), "partition"))
 	for _, p := range moves[:min(len(moves), display.SomeShown)] {
 		o.Talk("  %s/%d to brokers %s", display.Clean(p.topic), p.index, topics.IDs(p.replicas))
 	}
@@ -78,7 +79,8 @@ func (o *legacyDecommission) step(ctx context.Context, adm *kadm.Client, d remov
 	case len(d.fencedStaying()) > 0 && (!o.remove || len(moves) > 0 || len(voters) > 0):
 		return fmt.Sprintf("broker %s is to stay, but is away: start it", topics.IDs(d.fencedStaying())), nil
 	case d.partitionsLeft() > 0:
-		return fmt.Sprintf("%d partition(s) still have a replica on broker %s", d.partitionsLeft(), topics.IDs(o.leaving)),
+		return fmt.Sprintf("%s a replica on broker %s",
+				units.PluralAs(d.partitionsLeft(), "partition still has", "partitions still have"), topics.IDs(o.leaving)),
 			startMoves(ctx, adm, moves)
 	case len(voters) > 0:
 		return "the votes go to " + topics.IDs(voters), o.changeVoters(ctx, adm, voters, d.named)
@@ -136,8 +138,8 @@ func (o *legacyDecommission) confirmEmpty(ctx context.Context, adm *kadm.Client,
 			return fmt.Sprintf("broker %d does not say what it holds: %v", b.ID, err)
 		}
 		if n := len(dirs.SortedPartitions()); n > 0 {
-			return fmt.Sprintf("broker %d still holds %d replica(s); if that stays so, log in as a user who may describe every topic",
-				b.ID, n)
+			return fmt.Sprintf("broker %d still holds %s; if that stays so, log in as a user who may describe every topic",
+				b.ID, units.Plural(n, "replica"))
 		}
 	}
 	for _, id := range o.leaving {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cli/topics"
+	"holdfast/internal/platform/units"
 )
 
 // removalPlanner is a snapshot of a cluster from which some brokers are to be removed. Its methods compute new
@@ -80,8 +81,9 @@ func (d removalPlanner) moves() (moves []placement, err error) {
 			}
 			free := slices.DeleteFunc(slices.Clone(staying), func(b clusterBroker) bool { return slices.Contains(p.replicas, b.ID) })
 			if len(free) == 0 {
-				return nil, fmt.Errorf("topic %s has %d replicas, and only %d broker(s) would stay: keep more brokers, or lower the "+
-					"replication factor with `holdfast topic alter TOPIC -r N`", p.topic, len(p.replicas), len(staying))
+				return nil, fmt.Errorf("topic %s has %d replicas, and only %s would stay: keep more brokers, or lower the "+
+					"replication factor with `holdfast topic alter TOPIC -r N`",
+					p.topic, len(p.replicas), units.Plural(len(staying), "broker"))
 			}
 			best := slices.MinFunc(free, func(x, y clusterBroker) int {
 				return cmp.Or(countInRack(x.Rack, p.replicas, racks)-countInRack(y.Rack, p.replicas, racks),

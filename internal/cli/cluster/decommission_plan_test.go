@@ -26,7 +26,7 @@ func TestDeparture_Moves(t *testing.T) {
 		"the load is spread":                {"aaaa", []int32{3}, [][]int32{{3}, {3}, {3}, {0}}, "[[1] [2] [0]]"},
 		"a new rack outranks the load":      {"abacc", []int32{4}, [][]int32{{0, 1, 4}, {3}, {3}}, "[[0 1 3]]"},
 		"no copy is given up": {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}},
-			"has 3 replicas, and only 2 broker(s) would stay"},
+			"has 3 replicas, and only 2 brokers would stay"},
 	} {
 		d := removalPlanner{leaving: c.leaving, brokers: inRacks(c.racks)}
 		for _, replicas := range c.replicas {

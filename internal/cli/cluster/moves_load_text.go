@@ -72,7 +72,7 @@ func continuousLines(c *reassignment.ContinuousStatus, wide bool) []string {
 		}
 		line := fmt.Sprintf("  %s  %s: %s", time.UnixMilli(int64(d.At)).UTC().Format(time.RFC3339), d.Action, d.Reason)
 		if d.Moves > 0 {
-			line += fmt.Sprintf(" (%d reassignment(s), %s)", d.Moves, units.Size(d.Bytes))
+			line += fmt.Sprintf(" (%s, %s)", units.Plural(d.Moves, "reassignment"), units.Size(d.Bytes))
 		}
 		lines = append(lines, display.Clean(line))
 	}

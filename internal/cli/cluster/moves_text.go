@@ -153,8 +153,8 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 		if s.HasEstimate() {
 			left += " at " + config.MoveRateKey
 		}
-		lines[0] = fmt.Sprintf("%d reassignment(s) under way and %d planned: %s to copy, %s.", s.RunningCount, s.PlannedCount,
-			units.Size(s.BytesLeft), left)
+		lines[0] = fmt.Sprintf("%s under way and %d planned: %s to copy, %s.",
+			units.Plural(s.RunningCount, "reassignment"), s.PlannedCount, units.Size(s.BytesLeft), left)
 	}
 	if s.Unthrottled {
 		lines = append(lines, config.MoveRateKey+" does not limit an operator's reassignment, or a partition below min.insync.replicas.")
@@ -166,7 +166,7 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 		}
 	}
 	if s.StuckCount > 0 {
-		lines = append(lines, fmt.Sprintf("%d partition(s) cannot be reassigned.", s.StuckCount))
+		lines = append(lines, units.Plural(s.StuckCount, "partition")+" cannot be reassigned.")
 	}
 	if s.Waits != "" {
 		lines = append(lines, "The balance waits: "+display.Clean(s.Waits)+".")
@@ -205,14 +205,15 @@ func policyLines(s reassignment.Status) (lines []string) {
 // progressOf summarises the remaining reassignments under the heading `what`, with the first reason why any of them
 // is blocked.
 func progressOf(s reassignment.Status, what string) connect.Progress {
-	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%d reassignment(s) and %s left, %s", s.RunningCount+s.PlannedCount,
-		units.Size(s.BytesLeft), ops.TimeLeft(s))}
+	p := connect.Progress{Waits: what, Figures: fmt.Sprintf("%s and %s left, %s",
+		units.Plural(s.RunningCount+s.PlannedCount, "reassignment"), units.Size(s.BytesLeft), ops.TimeLeft(s))}
 	if s.RunningCount+s.PlannedCount == 0 {
 		p.Figures = ""
 	}
 	switch at := slices.IndexFunc(s.Running, func(m reassignment.MoveStatus) bool { return m.Waits != "" }); {
 	case len(s.Stuck) > 0:
-		p.Waits += fmt.Sprintf("; %d partition(s) cannot be reassigned, such as %s: %s", s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason)
+		p.Waits += fmt.Sprintf("; %s cannot be reassigned, such as %s: %s",
+			units.Plural(s.StuckCount, "partition"), s.Stuck[0].Place, s.Stuck[0].Reason)
 	case s.Waits != "":
 		p.Waits += "; " + s.Waits
 	case at >= 0:

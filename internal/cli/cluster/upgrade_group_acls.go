@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
 )
 
@@ -32,7 +33,8 @@ func groupACLsText(rules []access.Rule) string {
 	if len(rules) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%d stored ACL(s) for groups match nobody today, and will take effect:", len(rules))
+	text := fmt.Sprintf("%s nobody today, and will take effect:",
+		units.PluralAs(len(rules), "stored ACL for groups matches", "stored ACLs for groups match"))
 	for _, r := range rules[:min(len(rules), groupACLsShown)] {
 		text += "\n  - " + r.String()
 	}

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/certs"
@@ -241,8 +242,8 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 	if seen.versions == nil {
 		return d.good(checkProtocol, "answers requests of Kafka's protocol")
 	}
-	return d.good(checkProtocol, "answers %d kinds of requests; %d broker(s) in cluster %s", len(seen.versions.ApiKeys),
-		len(d.Metadata.Brokers), display.Deref(d.Metadata.ClusterID))
+	return d.good(checkProtocol, "answers %d kinds of requests; %s in cluster %s",
+		len(seen.versions.ApiKeys), units.Plural(len(d.Metadata.Brokers), "broker"), display.Deref(d.Metadata.ClusterID))
 }
 
 // loginProblem explains why SASL authentication failed, or that it is required but not configured. It returns false

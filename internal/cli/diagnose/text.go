@@ -82,9 +82,9 @@ func writeReplacement(out *strings.Builder, x *risk.Replacement) {
 	}
 }
 
-// headline returns the report's first line, such as "can lose: 12 topic(s); 1 can lose, 2 can stop, 9 safe".
+// headline returns the report's first line, such as "can lose: 12 topics; 1 can lose, 2 can stop, 9 safe".
 func headline(r *risk.Report) string {
-	line, separator := fmt.Sprintf("%s: %d topic(s)", r.Level, len(r.Topics)), "; "
+	line, separator := fmt.Sprintf("%s: %s", r.Level, units.Plural(len(r.Topics), "topic")), "; "
 	for _, level := range slices.Backward(risk.Levels()) {
 		if count := r.Count(level); count > 0 {
 			line, separator = fmt.Sprintf("%s%s%d %s", line, separator, count, level), ", "

@@ -183,7 +183,7 @@ func recordsText(n int64) string {
 	if n == lag.Unknown {
 		return "unknown"
 	}
-	return fmt.Sprintf("%d record(s)", n)
+	return units.Plural(n, "record")
 }
 
 // totalText formats one of a group's total lags. The total is only a lower bound if it omits partitions that hold
@@ -224,10 +224,12 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		fmt.Fprintln(out, "Protocol:        classic")
 	}
 	if g.Unread > 0 {
-		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group committed them\n", g.Unread)
+		fmt.Fprintf(out, "Expired unread:  %s deleted before the group committed that far\n",
+			units.PluralAs(g.Unread, "offset was", "offsets were"))
 	}
 	if g.Unlisted > 0 {
-		fmt.Fprintf(out, "Not listed:      %d more assigned partition(s) that do not exist, or that you may not see\n", g.Unlisted)
+		fmt.Fprintf(out, "Not listed:      %s not exist, or that you may not see\n",
+			units.PluralAs(g.Unlisted, "more assigned partition that does", "more assigned partitions that do"))
 	}
 	held := blockingTxnsText(g)
 	fmt.Fprint(out, held, pendingText(g), pendingRevocationsText(g))
@@ -418,7 +420,8 @@ func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool
 	for _, r := range planned {
 		a.Talk("%s: %s", display.Clean(r.Group), r.Detail)
 	}
-	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d group(s) with %d committed offset(s) on %s cannot be undone.", len(names), offsets, a.Target)); err != nil {
+	if err := a.Confirm(yes, fmt.Sprintf("Deleting %s with %s on %s cannot be undone.",
+		units.Plural(len(names), "group"), units.Plural(offsets, "committed offset"), a.Target)); err != nil {
 		return err
 	}
 	results, err := p.Apply(ctx)
@@ -447,8 +450,8 @@ func (a *app) showGroupDeletion(ctx context.Context, p plan.GroupsDeletion) (lis
 		state := strings.ToLower(a.stateOf(ctx, d.DescribedGroup))
 		detail := fmt.Sprintf("%s, %d members, %d committed offsets", state, len(d.Members), d.Offsets)
 		if d.IsShare {
-			detail = fmt.Sprintf("share group, %s, %d members, state in %d partition(s), unfinished: %s", state, len(d.Members),
-				d.Offsets, recordsText(d.Unfinished))
+			detail = fmt.Sprintf("share group, %s, %s, state in %s, unfinished: %s",
+				state, units.Plural(len(d.Members), "member"), units.Plural(d.Offsets, "partition"), recordsText(d.Unfinished))
 		}
 		list = append(list, groupResult{Group: d.Group, Result: "would-delete", Detail: detail})
 	}
@@ -517,7 +520,8 @@ func (a *app) deleteOffsets(ctx context.Context, adm *kadm.Client, plan []groupR
 	for _, r := range plan {
 		set.Add(r.Topic, *r.Partition)
 	}
-	if err := a.Confirm(yes, fmt.Sprintf("Deleting %d committed offset(s) of group %s on %s cannot be undone.", len(plan), group, a.Target)); err != nil {
+	if err := a.Confirm(yes, fmt.Sprintf("Deleting %s of group %s on %s cannot be undone.",
+		units.Plural(len(plan), "committed offset"), group, a.Target)); err != nil {
 		return err
 	}
 	resp, err := adm.DeleteOffsets(ctx, group, set)

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 // printMissed prints the last section of `group describe`: the offset ranges that the group has missed, and the
@@ -35,11 +36,11 @@ func (a *app) printMissed(g lag.Group) error {
 			grid = append(grid, []any{display.Clean(m.Topic), x.Partition, x.Text(), x.Cause, x.Time().Format(time.RFC3339), skipped})
 		}
 		if n := m.Unlisted(); n > 0 {
-			older = append(older, fmt.Sprintf("Older gaps in %s had %d more offset(s).\n", display.Clean(m.Topic), n))
+			older = append(older, fmt.Sprintf("Older gaps in %s had %s.\n", display.Clean(m.Topic), units.Plural(n, "more offset")))
 		}
 		seeks = append(seeks, m.Seeks()...)
 	}
-	if _, err := fmt.Fprintf(a.Streams.Out, "\nThe group has missed %d offset(s):\n", g.MissedOffsets()); err != nil {
+	if _, err := fmt.Fprintf(a.Streams.Out, "\nThe group has missed %s:\n", units.Plural(g.MissedOffsets(), "offset")); err != nil {
 		return err
 	}
 	if err := a.Grid([]any{"TOPIC", "PARTITION", "NOT-COMMITTED", "CAUSE", "TIME", "POSSIBLY-SKIPPED"}, grid); err != nil {
@@ -141,9 +142,9 @@ func (x *acceptRun) fail(group, topic string, err error) {
 func (x *acceptRun) planned() (results []groupResult) {
 	for _, g := range x.groups {
 		for _, m := range g.Missed {
-			r := groupResult{Group: g.Group, Topic: m.Topic, Result: "would-accept", Detail: fmt.Sprintf("%d missed offset(s)", m.Offsets)}
+			r := groupResult{Group: g.Group, Topic: m.Topic, Result: "would-accept", Detail: units.Plural(m.Offsets, "missed offset")}
 			if n := len(m.Seeks()); n > 0 {
-				r.Detail += fmt.Sprintf("; group describe shows how to go back in %d partition(s)", n)
+				r.Detail += "; group describe shows how to go back in " + units.Plural(n, "partition")
 			}
 			results = append(results, r)
 		}
@@ -219,7 +220,8 @@ func (a *app) acceptGroup(ctx context.Context, x *acceptRun, g *lag.Group) {
 			continue
 		}
 		x.fail(g.Group, m.Topic,
-			fmt.Errorf("it has missed more meanwhile, and %d offset(s) are shown now: run the command again", left[at].Offsets))
+			fmt.Errorf("it has missed more meanwhile, and %s shown now: run the command again",
+				units.PluralAs(left[at].Offsets, "offset is", "offsets are")))
 	}
 }
 

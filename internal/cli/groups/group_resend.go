@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/resend"
+	"holdfast/internal/platform/units"
 )
 
 const groupResendLong = `Each dead letter goes to its original topic and partition, with a new timestamp. Every group that
@@ -120,7 +121,7 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 	if p.To != "" {
 		where = "topic " + display.Clean(p.To)
 	}
-	if err := a.Confirm(yes, fmt.Sprintf("This sends %d job(s) to %s on %s.", p.Jobs, where, a.Target)); err != nil {
+	if err := a.Confirm(yes, fmt.Sprintf("This sends %s to %s on %s.", units.Plural(p.Jobs, "job"), where, a.Target)); err != nil {
 		return err
 	}
 	a.NoAnswerTimer.Stop()
@@ -131,8 +132,8 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 	}
 	err = a.Show(result, func(page *connect.Page, wide bool) {
 		page.Line("")
-		page.Line("sent %d job(s) on %s; %d dead letter(s) were sent by other runs, %d not picked, and %d cannot go",
-			done.Jobs, a.Target, done.SentBefore, done.NotPicked, done.Left)
+		page.Line("sent %s on %s; %s sent by other runs, %d not picked, and %d cannot go", units.Plural(done.Jobs, "job"), a.Target,
+			units.PluralAs(done.SentBefore, "dead letter was", "dead letters were"), done.NotPicked, done.Left)
 		if done.Left != p.Left || len(done.Unread) != len(p.Unread) {
 			writeUnsent(page, done, wide)
 		}

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 type groupSeek struct {
@@ -188,7 +189,8 @@ func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedG
 		who = append(who[:shown], "...")
 	}
 	state := a.stateOf(ctx, g)
-	return failure.WithFix(fmt.Errorf("group %s is %s with %d member(s): %s", group, state, len(g.Members), strings.Join(who, ", ")),
+	return failure.WithFix(fmt.Errorf("group %s is %s with %s: %s",
+		group, state, units.Plural(len(g.Members), "member"), strings.Join(who, ", ")),
 		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
 		shell.Holdfast("group describe", group))
 }

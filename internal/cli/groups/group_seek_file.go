@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // offsetRow is one line of an offsets file, in the form [GROUP,]TOPIC,PARTITION,OFFSET. Kafka's tool adds the GROUP
@@ -84,7 +85,8 @@ func offsetsOfGroup(text, group string, say func(format string, args ...any)) (m
 			display.Clean(group), display.Clean(other))
 	}
 	if len(skipped) > 0 {
-		say("%d row(s) of other groups are left out, such as line %d, of group %s", len(skipped), skipped[0], display.Clean(other))
+		say("%s left out, such as line %d, of group %s",
+			units.PluralAs(len(skipped), "row of another group is", "rows of other groups are"), skipped[0], display.Clean(other))
 	}
 	return found, nil
 }

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/sharesettings"
+	"holdfast/internal/platform/units"
 )
 
 var shareHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
@@ -180,8 +181,8 @@ func (a *app) deleteShareOffsets(ctx context.Context, adm *kadm.Client, p shareD
 	if dryRun {
 		return a.groupResults(list, nil)
 	}
-	question := fmt.Sprintf("Deleting the state of share group %s in %d partition(s) on %s cannot be undone.",
-		display.Clean(p.group), len(list), a.Target)
+	question := fmt.Sprintf("Deleting the state of share group %s in %s on %s cannot be undone.",
+		display.Clean(p.group), units.Plural(len(list), "partition"), a.Target)
 	if err := a.Confirm(yes, question); err != nil {
 		return err
 	}

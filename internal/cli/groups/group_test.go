@@ -12,9 +12,9 @@ func TestLag_IsALowerBoundIfItOmitsPartitions(t *testing.T) {
 		hasUnstarted, isAtMost bool
 		text, cell             string
 	}{
-		{false, false, "7 record(s), 0s behind", "7"},
-		{true, false, "at least 7 record(s), 0s behind", ">=7"},
-		{false, true, "at most 7 record(s), 0s behind", "<=7"},
+		{false, false, "7 records, 0s behind", "7"},
+		{true, false, "at least 7 records, 0s behind", ">=7"},
+		{false, true, "at most 7 records, 0s behind", "<=7"},
 		{true, true, "unknown", "?"},
 	} {
 		g := lag.Group{Lag: 7, LeastLag: 7, HasUnstarted: c.hasUnstarted}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/txns"
+	"holdfast/internal/platform/units"
 )
 
 // blockingTxnsText formats the group's lag up to the last stable offsets, and one line for each open transaction
@@ -114,12 +115,12 @@ func (a *app) warnOfUnknownLag(list []lag.Group) (isPartial bool) {
 		}
 	}
 	if len(noLag) > 0 {
-		a.Talk("warning: the lag of %d of %d group(s) is unknown, as leaders have not told where partitions end: %s",
-			len(noLag), len(list), display.SomeNames(noLag))
+		a.Talk("warning: the lag of %d of %s is unknown, as leaders have not told where partitions end: %s",
+			len(noLag), units.Plural(len(list), "group"), display.SomeNames(noLag))
 	}
 	if len(noAge) > 0 {
-		a.Talk("warning: BEHIND of %d of %d group(s) is unknown, as leaders have not sent their next records in time: %s",
-			len(noAge), len(list), display.SomeNames(noAge))
+		a.Talk("warning: BEHIND of %d of %s is unknown, as leaders have not sent their next records in time: %s",
+			len(noAge), units.Plural(len(list), "group"), display.SomeNames(noAge))
 	}
 	if len(noRead) > 0 {
 		a.Talk("warning: you lack Read on a topic of %s, so it was not checked whether consumers are behind or stalled there",

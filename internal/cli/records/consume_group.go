@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 )
 
 // groupOptions make the client a member that commits nothing by itself, and that
@@ -163,10 +164,12 @@ func (c *consuming) commit(ctx context.Context, cl *kgo.Client, records []*kgo.R
 	case err == nil:
 		return nil
 	case outlives(err):
-		c.app.Talk("%d record(s) were printed but could not be committed, because the group continued without this member (%v); they will be read again", len(records), err)
+		c.app.Talk("%s printed but could not be committed, and will be read again: the group continued without this member (%v)",
+			units.PluralAs(len(records), "record was", "records were"), err)
 		return nil
 	}
-	return fmt.Errorf("commit %d record(s) that were printed for group %s (they will be read again): %w", len(records), c.o.group, err)
+	return fmt.Errorf("commit %s for group %s (what is not committed will be read again): %w",
+		units.Plural(len(records), "printed record"), c.o.group, err)
 }
 
 // tryToCommit goes on for commitMax, also after Ctrl-C.

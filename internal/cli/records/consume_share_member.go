@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -152,7 +153,7 @@ func (w *shareConsumer) writeOut(ctx context.Context, records []*kgo.Record) err
 		case <-interrupted:
 			interrupted, tooLate = nil, now.NewTimer(finishMax).C()
 		case <-tooLate:
-			w.app.Talk("stdout takes nothing: %d record(s) go back to the group", len(records))
+			w.app.Talk("stdout takes nothing: %s back to the group", units.PluralAs(len(records), "record goes", "records go"))
 			return ctx.Err()
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // csvParser makes a JSON object of each row, with the names of the first one. Every value
@@ -102,7 +103,7 @@ func (p *csvParser) findComma(row string) error {
 func (p *csvParser) ReadRecord() (*kgo.Record, error) {
 	r, err := p.record()
 	if err != nil && p.in.empty > 0 {
-		p.say("%d empty row(s) gave no record, the first in line %d", p.in.empty, p.in.firstEmpty)
+		p.say("%s gave no record, the first in line %d", units.Plural(p.in.empty, "empty row"), p.in.firstEmpty)
 	}
 	return r, err
 }

@@ -155,7 +155,8 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 			t := p.clock.NewTimer(lastWait)
 			defer t.Stop()
 			giveUp = t.C()
-			p.app.Talk("interrupted: waiting up to %v for %d pending record(s); interrupt again to give up", lastWait, p.pendingCount())
+			p.app.Talk("interrupted: waiting up to %v for %s; interrupt again to give up",
+				lastWait, units.Plural(p.pendingCount(), "pending record"))
 		case <-giveUp:
 			end.gaveUp = true
 			say.clear()
@@ -187,7 +188,7 @@ func (p *producing) send(ctx context.Context) {
 				err = p.keepRest(err)
 			}
 			if p.source.blanks > 0 {
-				p.app.Talk("skipped %d blank line(s)", p.source.blanks)
+				p.app.Talk("skipped %s", units.Plural(p.source.blanks, "blank line"))
 			}
 			p.readEnd <- err
 			return
@@ -423,9 +424,9 @@ func (p *producing) finish(end ending) error {
 func (p *producing) sayTombstones() {
 	switch n := p.tombstones.Load(); {
 	case n > 0 && p.o.input.asWritten() && !p.o.input.Tombstone:
-		p.app.Talk(`wrote %d tombstone(s), for lines with "value":null and no "value_base64"`, n)
+		p.app.Talk(`wrote %s, for lines with "value":null and no "value_base64"`, units.Plural(n, "tombstone"))
 	case n > 0:
-		p.app.Talk("wrote %d tombstone(s)", n)
+		p.app.Talk("wrote %s", units.Plural(n, "tombstone"))
 	}
 }
 
@@ -436,8 +437,9 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 	case end.unread:
 		p.app.Talk("gave up after %s (--give-up-after) and sent nothing: %s: %s", p.o.giveUpAfter, p.waits.where(), p.waits.why())
 	default:
-		p.app.Talk("gave up after %s (--give-up-after): %d record(s) were acknowledged, %d were refused, and %d got no answer in time and may or may not be stored",
-			p.o.giveUpAfter, counts[produce.Acknowledged], counts[produce.Refused], counts[produce.UnknownOutcome])
+		p.app.Talk("gave up after %s (--give-up-after): %s acknowledged, %s refused, and %d got no answer in time "+
+			"and may or may not be stored", p.o.giveUpAfter, units.PluralAs(counts[produce.Acknowledged], "record was", "records were"),
+			units.PluralAs(counts[produce.Refused], "was", "were"), counts[produce.UnknownOutcome])
 	}
 	switch {
 	case counts[produce.UnknownOutcome] == 0:
@@ -446,8 +448,8 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 	case doubt != "":
 		p.app.Talk("may or may not be stored: %s", doubt)
 	case p.o.giveUpAfter <= 0 || end.interrupted:
-		p.app.Talk("%d record(s) got no answer and may or may not be stored; %s: %s", counts[produce.UnknownOutcome],
-			p.waits.where(), p.waits.why())
+		p.app.Talk("%s got no answer and may or may not be stored; %s: %s",
+			units.Plural(counts[produce.UnknownOutcome], "record"), p.waits.where(), p.waits.why())
 	}
 	if end.interrupted && end.unread {
 		p.app.Talk("interrupted, and nothing was sent: %s: %s", p.waits.where(), p.waits.why())
@@ -503,7 +505,7 @@ func (g *progress) beat(ctx context.Context, begun bool) {
 	if oldest > ops.WaitNoticeDelay && now.Sub(g.told) >= g.pause(oldest) {
 		g.told = now
 		g.clear()
-		what := fmt.Sprintf("%d record(s) not acknowledged", pending)
+		what := units.Plural(pending, "record") + " not acknowledged"
 		if !begun {
 			what = "nothing sent yet"
 		}

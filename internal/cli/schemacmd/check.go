@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/platform/units"
 )
 
 const checkLong = `Read a topic up to where it ends now, and ask the cluster's registry for each schema id in its keys,
@@ -82,8 +83,8 @@ func (c checkedTopic) write(p *connect.Page, _ bool) {
 	for _, text := range c.Unchecked {
 		p.Line("unknown: %s", text)
 	}
-	p.Line("%s: %d record(s) read; of their ids %d resolved, %d missing, %d unknown", c.Topic, c.Records,
-		counts[schemainfo.Resolved], counts[schemainfo.Missing], counts[schemainfo.Unknown])
+	p.Line("%s: %s read; of the ids %d resolved, %d missing, %d unknown",
+		c.Topic, units.Plural(c.Records, "record"), counts[schemainfo.Resolved], counts[schemainfo.Missing], counts[schemainfo.Unknown])
 	if c.State == schemainfo.Missing {
 		p.Line("A schema that was first registered here gets its id back when it is registered again, by its producer or from its file.")
 		p.Line("The ids of another registry come with \"holdfast schema import\".")

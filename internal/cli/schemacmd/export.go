@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/schema"
 )
@@ -106,7 +107,7 @@ func (t *transfer) push(ctx context.Context, here schema.Page) error {
 			t.Left = append(t.Left, fmt.Sprintf("subject %q is not there as it is here", s.Name))
 		}
 		if rest.IDs > 0 {
-			t.Left = append(t.Left, fmt.Sprintf("%d id(s) are not there", rest.IDs))
+			t.Left = append(t.Left, units.PluralAs(rest.IDs, "id is", "ids are")+" not there")
 		}
 		return nil
 	})

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/protocol/schemaformats"
@@ -85,13 +86,13 @@ func (t *transfer) leaveOut(hidden int, obstacles ...[]schema.Obstacle) {
 
 func (t *transfer) writer(verb string) func(*connect.Page, bool) {
 	return func(p *connect.Page, _ bool) {
-		p.Line("%s %s: %d id(s), %d subject(s)", verb, t.Other, t.IDs, t.Subjects)
+		p.Line("%s %s: %s, %s", verb, t.Other, units.Plural(t.IDs, "id"), units.Plural(t.Subjects, "subject"))
 		for _, text := range t.Left {
 			p.Line("left out: %s", text)
 		}
 		if t.OtherGUIDs > 0 {
-			p.Line("warning: %d id(s) lack their GUID there. Records that name their schema in a header cannot be decoded there",
-				t.OtherGUIDs)
+			p.Line("warning: %s GUID there. Records that name their schema in a header cannot be decoded there",
+				units.PluralAs(t.OtherGUIDs, "id lacks its", "ids lack their"))
 		}
 	}
 }

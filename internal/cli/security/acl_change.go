@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
 )
 
@@ -160,7 +161,7 @@ func (a *App) deleteACLs(ctx context.Context, rules []access.Rule, o aclFlags) e
 			return err
 		}
 	}
-	if err := a.Confirm(o.yes, fmt.Sprintf("%d ACL(s) on %s will be deleted.", len(rules), a.Target)); err != nil {
+	if err := a.Confirm(o.yes, fmt.Sprintf("%s on %s will be deleted.", units.Plural(len(rules), "ACL"), a.Target)); err != nil {
 		return err
 	}
 	list := accessadmin.ACLRows(rules, "deleted")

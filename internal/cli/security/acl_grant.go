@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -45,7 +46,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 				return err
 			}
 		}
-		if err := a.Confirm(o.yes, fmt.Sprintf("%d ACL(s) on %s will be created.", len(missing), a.Target)); err != nil {
+		if err := a.Confirm(o.yes, fmt.Sprintf("%s on %s will be created.", units.Plural(len(missing), "ACL"), a.Target)); err != nil {
 			return err
 		}
 		return a.CreateACLs(ctx, missing)

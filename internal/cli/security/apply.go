@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
 )
 
@@ -145,17 +146,19 @@ func stopText(err error, changes []*change) string {
 
 func (p *planner) notes() (list []string) {
 	if p.unchecked > 0 && p.o.setPasswords {
-		list = append(list, fmt.Sprintf("%d user(s) keep their password, because no Secret has one for them", p.unchecked))
+		list = append(list, fmt.Sprintf("%s password, because no Secret has one for them",
+			units.PluralAs(p.unchecked, "user keeps their", "users keep their")))
 	} else if p.unchecked > 0 {
-		list = append(list, fmt.Sprintf("%d user(s) keep their password unchecked; --set-passwords replaces it", p.unchecked))
+		list = append(list, fmt.Sprintf("%s password unchecked; --set-passwords replaces it",
+			units.PluralAs(p.unchecked, "user keeps their", "users keep their")))
 	}
 	if n := len(p.passwordless); n > 0 {
-		list = append(list, fmt.Sprintf("%d user(s), such as %s, have no SCRAM password in the file or in the cluster; unless they log "+
-			"in with mTLS or OIDC, add password_file or password_env", n, p.passwordless[0]))
+		list = append(list, fmt.Sprintf("neither the file nor the cluster has a SCRAM password for %s, such as %s; unless they log "+
+			"in with mTLS or OIDC, add password_file or password_env", units.Plural(n, "user"), p.passwordless[0]))
 	}
 	if p.unpruned > 0 {
-		list = append(list, fmt.Sprintf("warning: users or clients in the file have %d ACL(s), quota(s) or mechanism(s) that it does "+
-			"not list; --prune --dry-run shows them", p.unpruned))
+		list = append(list, fmt.Sprintf("warning: users or clients in the file have %s that it does "+
+			"not list; --prune --dry-run shows them", units.PluralAs(p.unpruned, "ACL, quota or mechanism", "ACLs, quotas or mechanisms")))
 	}
 	return list
 }
@@ -171,7 +174,8 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 		return nil
 	}
 	fmt.Fprint(a.Streams.Err, command.GridText([]any{"FOR", "TO BE DELETED"}, grid))
-	return a.Confirm(false, fmt.Sprintf("%d ACL(s), quota(s) or mechanism(s) on %s will be deleted.", len(grid), a.Target))
+	return a.Confirm(false, fmt.Sprintf("%s on %s will be deleted.",
+		units.PluralAs(len(grid), "ACL, quota or mechanism", "ACLs, quotas or mechanisms"), a.Target))
 }
 
 // appliedRow is one output row of `user apply`: the result of a change, or a user or quota entity that needed none.

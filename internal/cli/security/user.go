@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -246,8 +247,8 @@ func (a *App) warnOfRules(ctx context.Context, names []string) {
 	for _, r := range rules {
 		users = append(users, accessadmin.UserArgument(r.Principal))
 	}
-	a.Talk("warning: %d ACL(s) for deleted users remain, and apply to the next users with these names; `%s` "+
-		"deletes them", len(rules), shell.Holdfast("acl delete", slices.Compact(users)...))
+	a.Talk("warning: %s for deleted users. ACLs apply to the next users with these names; `%s` "+
+		"deletes them", units.PluralAs(len(rules), "ACL remains", "ACLs remain"), shell.Holdfast("acl delete", slices.Compact(users)...))
 }
 
 // userResults prints the results for several users, and returns a failure status if any of them failed.

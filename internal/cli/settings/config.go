@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // checkOptions are the flags of `config check`.
@@ -121,7 +122,7 @@ func (a *app) checkConfig(files []string, o checkOptions) error {
 		return err
 	}
 	if o.startup {
-		a.Talk("%d setting(s) would keep a broker from starting", len(found))
+		a.Talk("%s would keep a broker from starting", units.Plural(len(found), "setting"))
 	} else {
 		a.summariseCheck(found, counts)
 	}

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 )
 
 type TopicAlter struct {
@@ -307,7 +308,8 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 	if o.dryRun || t.IsEmpty() {
 		return a.resultsHere(list, nil)
 	}
-	question := fmt.Sprintf("Deleting %s %d record(s) of %s on %s cannot be undone.", about(t.AtMost), t.Records, topic, a.Target)
+	question := fmt.Sprintf("Deleting %s %s of %s on %s cannot be undone.",
+		about(t.AtMost), units.Plural(t.Records, "record"), topic, a.Target)
 	if err := a.Confirm(o.yes || t.Records == 0, question); err != nil {
 		return err
 	}

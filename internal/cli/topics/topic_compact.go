@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -119,7 +120,7 @@ func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	}
 	for _, p := range named {
 		if _, ok := d.Partitions[p]; !ok {
-			return failure.Usagef("-p %d: topic %s has %d partition(s)", p, d.Topic, len(d.Partitions))
+			return failure.Usagef("-p %d: topic %s has %s", p, d.Topic, units.Plural(len(d.Partitions), "partition"))
 		}
 	}
 	maps.DeleteFunc(d.Partitions, func(p int32, _ kadm.PartitionDetail) bool { return len(named) > 0 && !slices.Contains(named, p) })
@@ -181,7 +182,7 @@ func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDe
 			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
 		case !told && a.Streams.Clock.Since(began) > ops.WaitNoticeDelay:
 			told = true
-			a.Talk("%s: waiting for %d replica(s); they go on after Ctrl-C", d.Topic, len(ask))
+			a.Talk("%s: waiting for %s; compaction goes on after Ctrl-C", d.Topic, units.Plural(len(ask), "replica"))
 		}
 		if !clock.Wait(ctx, a.Streams.Clock, pause, nil) {
 			return "", "", errors.Join(ctx.Err(), context.Cause(ctx))

@@ -21,12 +21,12 @@ import (
 )
 
 func estimateText(e compaction.Estimate) string {
-	text := fmt.Sprintf("%d of %d record(s) have a newer one with the same key", e.Go, e.Records)
+	text := fmt.Sprintf("a newer record with the same key replaces %d of %s", e.Go, units.Plural(e.Records, "record"))
 	if !e.Exact {
 		text = "about " + text
 	}
 	if e.Keyless > 0 {
-		text += fmt.Sprintf("; %d have no key, and stay", e.Keyless)
+		text += "; " + units.PluralAs(e.Keyless, "has no key, and stays", "have no key, and stay")
 	}
 	return text
 }
@@ -45,12 +45,13 @@ func (a *App) compactionText(topic string, c plan.Compaction) string {
 		a.Talk("warning: %s: cannot estimate how many records would go: %v", display.Clean(topic), c.Unknown)
 		return fmt.Sprintf("an unknown number of records of %s", display.Clean(topic))
 	case c.Keyless > 0:
-		a.Talk("%s: about %d record(s) have no key, and stay", display.Clean(topic), c.Keyless)
+		a.Talk("%s: about %s",
+			display.Clean(topic), units.PluralAs(c.Keyless, "record has no key, and stays", "records have no key, and stay"))
 	}
 	if c.Go == 0 {
 		return ""
 	}
-	return fmt.Sprintf("about %d of the %d record(s) of %s that exist now", c.Go, c.Records, display.Clean(topic))
+	return fmt.Sprintf("about %d of the %s of %s", c.Go, units.Plural(c.Records, "existing record"), display.Clean(topic))
 }
 
 // compactedSum adds up the compaction reports of a topic's leaders after `topic compact`.
@@ -72,9 +73,9 @@ func (s *compactedSum) add(r compaction.Report, asked int64, ran bool) {
 }
 
 func (s *compactedSum) String() string {
-	text := fmt.Sprintf("%d live key(s) and %d tombstone(s) in %s", s.keys, s.tombstones, units.Size(s.bytes))
+	text := fmt.Sprintf("%s and %s in %s", units.Plural(s.keys, "live key"), units.Plural(s.tombstones, "tombstone"), units.Size(s.bytes))
 	if s.removed > 0 {
-		text += fmt.Sprintf("; the last round removed %d record(s)", s.removed)
+		text += "; the last round removed " + units.Plural(s.removed, "record")
 	}
 	if s.waits != "" {
 		text += "; the rest " + s.waits

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 // alterReplicas asks for another number of copies of topics. The brokers copy in the
@@ -50,7 +51,7 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 		if !spread.canResize(t, o.replicas) {
 			return failure.Usagef("--replicas %d: the cluster has only %d brokers that run", o.replicas, len(brokers))
 		}
-		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: fmt.Sprintf("every partition has %d replica(s)", o.replicas)}
+		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: "every partition has " + units.Plural(o.replicas, "replica")}
 		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {
 			r.Result, r.Detail = "altered", fmt.Sprintf("replicas: %d -> %d; \"topic describe\" shows the progress", had, o.replicas)
 			if o.dryRun {

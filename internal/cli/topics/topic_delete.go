@@ -65,7 +65,8 @@ func (o *topicDelete) run(ctx context.Context, names []string) error {
 	if note != "" {
 		o.Talk("%s", note)
 	}
-	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, undoText)
+	question := fmt.Sprintf("Deleting %s with about %s on %s %s.",
+		units.Plural(len(names), "topic"), units.Plural(total, "record"), o.Target, undoText)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}

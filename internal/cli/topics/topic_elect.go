@@ -80,7 +80,7 @@ func (o topicElect) run(ctx context.Context, a *App, adm *kadm.Client, name stri
 		return a.resultsHere(e.list, nil)
 	}
 	if !o.yes && a.Streams.InTTY {
-		if err := confirmOnTerminal(a, false, e.list, "This elects the leaders of %d partition(s)", len(e.elect[name])); err != nil {
+		if err := confirmOnTerminal(a, false, e.list, "This elects a leader for", len(e.elect[name])); err != nil {
 			return err
 		}
 		o.yes = true

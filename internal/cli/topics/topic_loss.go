@@ -13,13 +13,14 @@ import (
 // ExpiryText says what a change of settings deletes of the records that a topic has now.
 func ExpiryText(topic string, e plan.Expiry) string {
 	if e.Evicted > 0 {
-		return fmt.Sprintf("an unknown number of records of %s, beginning with its %d evicted record(s), because retention.bytes also "+
-			"counts the store (`holdfast topic describe` shows the stored sizes)", display.Clean(topic), e.Evicted)
+		return fmt.Sprintf("an unknown number of records of %s, beginning with its %s, because retention.bytes also "+
+			"counts the store (`holdfast topic describe` shows the stored sizes)",
+			display.Clean(topic), units.Plural(e.Evicted, "evicted record"))
 	}
 	if e.Records == 0 && e.Unknown != nil {
 		return fmt.Sprintf("an unknown number of records of %s", display.Clean(topic))
 	}
-	text := fmt.Sprintf("%s %d record(s) of %s that exist now", about(e.AtMost), e.Records, display.Clean(topic))
+	text := fmt.Sprintf("%s %s of %s", about(e.AtMost), units.Plural(e.Records, "existing record"), display.Clean(topic))
 	var details []string
 	if e.Most > e.Records {
 		details = append(details, fmt.Sprintf("up to %d if the oldest are the smallest", e.Most))
@@ -38,7 +39,7 @@ func unreadTexts(groups []plan.Unread) (details []string) {
 		details = append(details, fmt.Sprintf("%s unread by group %s", unreadCount(g), display.Clean(g.Group)))
 	}
 	if more := len(groups) - shown; more > 0 {
-		details = append(details, fmt.Sprintf("%d more group(s) have unread records there", more))
+		details = append(details, units.PluralAs(more, "more group has", "more groups have")+" unread records there")
 	}
 	return details
 }

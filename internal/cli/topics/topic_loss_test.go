@@ -11,7 +11,7 @@ import (
 func TestExpiryText_SaysHowFarAnEstimateBySizeCanBeOff(t *testing.T) {
 	got := ExpiryText("t", plan.Expiry{Records: 5, Most: 10,
 		Unread: []plan.Unread{{Group: "far", Records: 4, Most: 9}, {Group: "near", Most: 3}}})
-	const want = "about 5 record(s) of t that exist now (up to 10 if the oldest are the smallest, " +
+	const want = "about 5 existing records of t (up to 10 if the oldest are the smallest, " +
 		"4 or up to 9 unread by group far, up to 3 unread by group near)"
 	if got != want {
 		t.Errorf("got %s", got)

@@ -92,7 +92,7 @@ func (o topicMove) run(ctx context.Context, a *App, adm *kadm.Client, name strin
 	if o.dryRun {
 		return a.resultsHere(list, nil)
 	}
-	if err := confirmOnTerminal(a, o.yes || len(q) == 0, list, "This reassigns %d partition(s)", len(q[name])); err != nil {
+	if err := confirmOnTerminal(a, o.yes || len(q) == 0, list, "This reassigns", len(q[name])); err != nil {
 		return err
 	}
 	refused, err := sendMoves(ctx, adm, q, list)
@@ -129,7 +129,7 @@ func (t topicAssignment) chosen(named []int32) ([]int32, error) {
 	}
 	for _, index := range named {
 		if _, exists := t.Partitions[index]; !exists {
-			return nil, failure.Usagef("--partitions %d: the topic has %d partition(s)", index, len(t.Partitions))
+			return nil, failure.Usagef("--partitions %d: the topic has %s", index, units.Plural(len(t.Partitions), "partition"))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(named))), nil
@@ -161,8 +161,8 @@ func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicR
 			return nil, nil, failure.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
 				away[0], t.running)
 		case len(o.to) < len(target):
-			return nil, nil, failure.Usagef("--to names %d broker(s), but partition %d has %d replicas; to lower the replication "+
-				"factor, use topic alter --replicas", len(o.to), index, len(target))
+			return nil, nil, failure.Usagef("--to names %s, but partition %d has %d replicas; to lower the replication "+
+				"factor, use topic alter --replicas", units.Plural(len(o.to), "broker"), index, len(target))
 		case slices.Equal(target, o.to):
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("it is on brokers %v", o.to)
 		case o.dryRun:
@@ -177,14 +177,14 @@ func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicR
 
 // confirmOnTerminal shows a plan and asks for confirmation, but only on a terminal. Scripts are not asked, because
 // the change loses no data.
-func confirmOnTerminal(a *App, yes bool, list []topicResult, question string, partitions int) error {
+func confirmOnTerminal(a *App, yes bool, list []topicResult, action string, partitions int) error {
 	if yes || !a.Streams.InTTY {
 		return nil
 	}
 	for _, r := range list {
 		a.Talk("%s/%d: %s", display.Clean(r.Topic), *r.Partition, r.Detail)
 	}
-	return a.Confirm(false, fmt.Sprintf(question+" on %s.", partitions, a.Target))
+	return a.Confirm(false, fmt.Sprintf("%s %s on %s.", action, units.Plural(partitions, "partition"), a.Target))
 }
 
 // sendMoves sends the reassignment request and records per-partition errors in `list`. `refused` is the first such

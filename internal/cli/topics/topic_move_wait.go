@@ -106,7 +106,8 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssig
 		}
 		open := o.unfinished(before, now)
 		if len(open) == 0 {
-			a.Talk("%s: %d partition(s) are on brokers %v", display.Clean(now.Topic), len(o.partitions), o.to)
+			a.Talk("%s: %s on brokers %v",
+				display.Clean(now.Topic), units.PluralAs(len(o.partitions), "partition is", "partitions are"), o.to)
 			return p, nil
 		}
 		if len(now.moves) > 0 {
@@ -119,7 +120,7 @@ func awaitMoves(ctx context.Context, a *App, adm *kadm.Client, before topicAssig
 				left += largest(sizes[index]) - sizes[index][id]
 			}
 		}
-		p.Figures = fmt.Sprintf("%d partition(s) and %s", len(open), speed.text(a.Streams.Clock.Now(), left))
+		p.Figures = fmt.Sprintf("%s and %s", units.Plural(len(open), "partition"), speed.text(a.Streams.Clock.Now(), left))
 		return p, nil
 	})
 	return connect.IfUnfinished(err, fmt.Sprintf("The reassignments go on. Run the command again to wait for them, or `%s` to end them.",

@@ -73,8 +73,8 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
 	o.noteArchivedCopy(ctx)
-	question := fmt.Sprintf("Purging %d deleted topic(s) with %s on %s%s cannot be undone.", len(list), units.Size(bytes), o.Target,
-		inStore)
+	question := fmt.Sprintf("Purging %s with %s on %s%s cannot be undone.",
+		units.Plural(len(list), "deleted topic"), units.Size(bytes), o.Target, inStore)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}

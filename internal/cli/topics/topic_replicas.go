@@ -207,8 +207,8 @@ func (p *describedPartition) copies() string {
 	var list []string
 	for _, r := range p.States {
 		if r.Left != nil && r.Fault == "" {
-			list = append(list, fmt.Sprintf("broker %d is catching up: %d record(s) and about %s to go",
-				r.Broker, *r.Lag, units.Size(*r.Left)))
+			list = append(list, fmt.Sprintf("broker %d is catching up: %s and about %s to go",
+				r.Broker, units.Plural(*r.Lag, "record"), units.Size(*r.Left)))
 		}
 	}
 	return strings.Join(list, "; ")

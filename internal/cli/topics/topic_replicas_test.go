@@ -31,16 +31,17 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0),
 			2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
 		{"one is slow", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 4),
-			2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 write(s) wait: broker 3 lacks 3 record(s)", "9, 8 -1, 6 -3"},
+			2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 writes wait: broker 3 lacks 3 records", "9, 8 -1, 6 -3"},
 		{
 			"one is silent", 1, []int32{1, 2, 3}, nil,
 			map[int32][]report.PartitionStatus{1: status(true, 9, 9, 1), 2: status(false, 9, 9, 0)},
 			map[int32]error{3: healthcheck.ErrNoAnswer},
-			"1 write(s) wait: broker 3 lacks 3 record(s)", "9, 9, 6 -3",
+			"1 write waits: broker 3 lacks 3 records", "9, 9, 6 -3",
 		},
 		{
 			"too few", 1, []int32{1}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 7, 7, 0)}, nil,
-			"writes are refused (NOT_ENOUGH_REPLICAS): 1 in sync, min.insync.replicas is 2; broker 2 lacks 2 record(s), broker 3 is down", "9, 7 -2, 6 -3 down",
+			"writes are refused (NOT_ENOUGH_REPLICAS): 1 in sync, min.insync.replicas is 2; broker 2 lacks 2 records, broker 3 is down",
+			"9, 7 -2, 6 -3 down",
 		},
 		{
 			"no controller", 1, []int32{1, 2, 3}, nil,
@@ -84,7 +85,7 @@ func TestDescribe_CatchingUp(t *testing.T) {
 	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
 	p.addReplicas("t", false, indexReplicas(map[int32][]report.PartitionStatus{1: status(true, 900, 9_000_000),
 		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}))
-	if got, want := p.copies(), "broker 3 is catching up: 800 record(s) and about "+units.Size(8_000_000)+" to go"; got != want {
+	if got, want := p.copies(), "broker 3 is catching up: 800 records and about "+units.Size(8_000_000)+" to go"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// In page-cache mode what is there counts, and hardly any of it is durable.

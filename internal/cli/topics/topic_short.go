@@ -4,24 +4,26 @@ import (
 	"fmt"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // printShort is a topic in a few lines: one where all is well, and one more for each
 // partition that is not, and for each setting of its own.
 func (a *App) printShort(t DescribedTopic) error {
-	text := fmt.Sprintf("%s: %d partition(s) with %d replica(s)", display.Clean(t.Topic), len(t.Partitions), t.ReplicationFactor)
+	text := fmt.Sprintf("%s: %s with %s",
+		display.Clean(t.Topic), units.Plural(len(t.Partitions), "partition"), units.Plural(t.ReplicationFactor, "replica"))
 	var records int64
 	for _, p := range t.Partitions {
 		if p.Start >= 0 && p.End >= 0 {
 			records += p.End - p.Start
 		}
 	}
-	text += fmt.Sprintf(", about %d record(s)", records)
+	text += ", about " + units.Plural(records, "record")
 	if t.Bytes != nil {
 		text += ", " + t.sizeText()
 	}
 	if t.Rate != nil {
-		text += fmt.Sprintf(", %.1f record(s)/s", *t.Rate)
+		text += fmt.Sprintf(", %.1f records/s", *t.Rate)
 	}
 	if t.MirrorOf != "" {
 		text += ", a mirror of link " + display.Clean(t.MirrorOf)

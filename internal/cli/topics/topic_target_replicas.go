@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 )
 
 // withTargetReplicas returns a copy of `all` in which the topics in `wanted` list the replicas that they will have
@@ -109,7 +110,7 @@ func assumeMoves(a *App, unresolved kadm.TopicsSet, all kadm.TopicDetails, wante
 		}
 	})
 	if assumed > 0 {
-		a.Talk("warning: %d partition(s) have more replicas than asked for, and seem to be in a reassignment: they are left as they "+
-			"are. It takes Describe on the cluster to be sure", assumed)
+		a.Talk("warning: %s more replicas than asked for. Such partitions seem to be in a reassignment, and are left as they "+
+			"are. It takes Describe on the cluster to be sure", units.PluralAs(assumed, "partition has", "partitions have"))
 	}
 }

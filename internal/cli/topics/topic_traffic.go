@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/report"
 )
 
@@ -319,13 +320,14 @@ func (t traffic) lines() string {
 		if *t.Rate > 0 && *t.Rate < 1 {
 			digits = 2
 		}
-		fmt.Fprintf(&text, "Write rate:          %.*f record(s)/s %s\n", digits, *t.Rate, over)
+		fmt.Fprintf(&text, "Write rate:          %.*f records/s %s\n", digits, *t.Rate, over)
 	}
 	switch {
 	case t.Weak != nil && t.Weak.Zero+t.Weak.One == 0:
 		text.WriteString("Weak acks:           none since the broker started\n")
 	case t.Weak != nil:
-		fmt.Fprintf(&text, "Weak acks:           %d batch(es) with acks=1, %d with acks=0 since the broker started\n", t.Weak.One, t.Weak.Zero)
+		fmt.Fprintf(&text, "Weak acks:           %s with acks=1, %d with acks=0 since the broker started\n",
+			units.Plural(t.Weak.One, "batch"), t.Weak.Zero)
 		for _, c := range t.Weak.Clients[:min(len(t.Weak.Clients), weakShown)] {
 			fmt.Fprintf(&text, "                     %d with acks=%s from client id %q\n", c.Batches, c.Acks, c.ClientID)
 		}

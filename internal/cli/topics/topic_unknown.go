@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 )
 
 // missingInfo holds one warning line for each kind of information that `topic describe` failed to fetch. It omits
@@ -45,7 +46,7 @@ func (u *missingInfo) addPartitions(what string, list []DescribedTopic, whyNot f
 			}
 		}
 	}
-	u.add(fmt.Sprintf("%s of %d of %d partition(s)", what, lacking, partitionsOf(list)), first)
+	u.add(fmt.Sprintf("%s of %d of %s", what, lacking, units.Plural(partitionsOf(list), "partition")), first)
 }
 
 // addOffsets records the partitions whose offsets or write rates are unknown. It also sets Error on each partition

@@ -24,8 +24,8 @@ func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 	u.addSizes(list, &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed})
 	u.addSizes(list, context.DeadlineExceeded)
 	u.addReplicas(list, []ops.Door{{Broker: 2, Older: true}, {Broker: 3}})
-	const want = "the sizes of 1 of 3 partition(s) are unknown: no answer in time\n" +
-		"replicas of 1 of 3 partition(s) are unknown: broker 3: it does not answer"
+	const want = "the sizes of 1 of 3 partitions are unknown: no answer in time\n" +
+		"replicas of 1 of 3 partitions are unknown: broker 3: it does not answer"
 	if got := strings.Join(u, "\n"); got != want {
 		t.Error(got)
 	}

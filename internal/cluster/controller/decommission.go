@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -84,8 +85,9 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 	for _, b := range slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool { return !goes(b.ID) }) {
 		for t, p := range image.Hosted(b.ID) {
 			if target := p.Target(); len(target) > staying && slices.ContainsFunc(target, goes) {
-				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %d broker(s) would stay: keep more brokers, "+
-					"or add one first%s", describeTopic(t), len(target), staying, c.alternativeHint(image, t, staying))
+				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %s would stay: keep more brokers, "+
+					"or add one first%s",
+					describeTopic(t), len(target), units.Plural(staying, "broker"), c.alternativeHint(image, t, staying))
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package controller
 import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -22,9 +23,9 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 	}
 	replicas := d.replicas - purgeableTotals(d.image).Replicas + partitions*factor + d.internalReserve()
 	if replicas > most*hosts {
-		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %d broker(s), with those of the internal topics, "+
+		return refuse(kafka.ErrPolicyViolation, "the cluster would have %d replicas on %s, with those of the internal topics, "+
 			"but a broker keeps at most %d open, because %s",
-			replicas, hosts, most, config.RaiseOpenFiles(d.in.OpenFiles))
+			replicas, units.Plural(hosts, "broker"), most, config.RaiseOpenFiles(d.in.OpenFiles))
 	}
 	d.replicas += partitions * factor
 	return nil

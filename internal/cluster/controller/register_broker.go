@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -76,9 +77,9 @@ func (c RegisterBroker) checkRole(d *decision, level meta.FeatureLevel) error {
 		return nil
 	}
 	if held := d.image.LoadOf(c.ID).Replicas; held > 0 {
-		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %d partition(s) and registers with "+
-			"process.roles=controller: reassign them to other brokers first, with process.roles=broker,controller",
-			c.ID, held)
+		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %s and registers with "+
+			"process.roles=controller: reassign its replicas to other brokers first, with process.roles=broker,controller",
+			c.ID, units.Plural(held, "partition"))
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ var (
 		Meaning: "The partitions are offline.",
 		Remedy:  "Start the brokers that `topic recover TOPIC -p N` lists."})
 	UnderMinISR = partitions.declare(Kind{Code: "under-min-isr", Severity: Problem,
-		Lines:   []string{"writes are refused: ... replica(s) in sync"},
+		Lines:   []string{"writes are refused: ... in sync"},
 		Meaning: "The ISR is below `min.insync.replicas`.",
 		Remedy:  "Start the brokers that are down, or repair the network."})
 	LeaderUnwritable = partitions.declare(Kind{Code: "leader-unwritable", Severity: Problem,

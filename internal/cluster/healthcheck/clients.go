@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,7 +26,7 @@ func OffsetsTopicCreatable(factor, brokers int) (c finding.Finding) {
 	if factor > brokers {
 		c = finding.OffsetsTopicUncreatable.Newf(
 			"no consumer group can work: offsets.topic.replication.factor, or else default.replication.factor, "+
-				"is %d, and the cluster has %d broker(s); start more, or remove the setting", factor, brokers)
+				"is %d, and the cluster has %s; start more, or remove the setting", factor, units.Plural(brokers, "broker"))
 	}
 	return c
 }

@@ -15,7 +15,7 @@ import (
 
 // describeDemotedLag describes the lag in a clause that ends the health message about the demoted broker.
 func describeDemotedLag(l brokerfacts.DemotedLag) string {
-	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
+	switch text := units.PluralAs(l.Partitions, "partition goes", "partitions go") + " on without it; it is "; {
 	case l.Partitions == 0:
 		return "no partition goes on without it"
 	case l.CatchingUp > 0:

@@ -27,7 +27,7 @@ func TestDemoted_IsSaidOnceAndNotWaitedFor(t *testing.T) {
 	c.Brokers[4].Checks = []finding.Finding{healthcheck.DemotedBroker(d, "/data", delays)}
 	c.Brokers[2].DemotedLag = brokerfacts.DemotedLag{Partitions: 1, LagMs: 2040}
 	wantOneProblem(t, c, "broker 5 is demoted since 1970-01-01 00:01 UTC: its disk took 210ms, the others 1ms. Its disk (/data)")
-	wantOneProblem(t, c, "1 partition(s) go on without it; it is 2s behind")
+	wantOneProblem(t, c, "1 partition goes on without it; it is 2s behind")
 	if v := c.CanReplace(4); len(v.Reasons) == 0 || !strings.Contains(fmt.Sprint(v.Advice), "cluster promote 5") {
 		t.Errorf("%+v", v)
 	}

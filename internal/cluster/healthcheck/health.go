@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -318,7 +319,7 @@ func (h *Health) topic(partitions []Partition) {
 // belowMinISR explains why a partition with the in-sync replicas `inSync` refuses writes, and names the brokers that
 // are missing.
 func belowMinISR(p Partition, inSync []kafka.BrokerID) string {
-	text := fmt.Sprintf("%d replica(s) in sync, but min.insync.replicas is %d", len(inSync), p.MinISR)
+	text := fmt.Sprintf("%s in sync, but min.insync.replicas is %d", units.Plural(len(inSync), "replica"), p.MinISR)
 	missing := filterIDs(p.Replicas, func(id kafka.BrokerID) bool { return !slices.Contains(inSync, id) })
 	if len(missing) == 0 {
 		return text

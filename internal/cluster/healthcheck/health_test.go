@@ -50,14 +50,14 @@ func TestHealth_Partitions(t *testing.T) {
 		{"only the target of a move is behind", nil, numbered(moving), 0, 0, 0, ""},
 		{"another one is", nil, numbered(short), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
 		{"too few", nil, numbered(part(1, 1)), 0, 1, 1,
-			"topic t, partition 0: writes are refused: 1 replica(s) in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
+			"topic t, partition 0: writes are refused: 1 replica in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
 		{"min ISR unknown", nil, numbered(unknown), 0, 0, 1, "topic t, partition 0: a replica is not in sync; writes go on"},
 		{"no leader", nil, numbered(part(kafka.NoBroker, 1)), 1, 0, 1, "topic t, partition 0: no leader, writes and reads wait"},
 		{"suspended, whatever the metadata says of the ISR", nil, numbered(suspended), 0, 1, 0, "topic t, partition 0: writes are " +
 			"refused: the leader has no contact with the controller, and another leader may have been elected"},
 		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
 			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
-				"topic t, partition 0: writes are refused: 1 replica(s) in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
+				"topic t, partition 0: writes are refused: 1 replica in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
 		{"the leader's disk is full", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
 			"topic t, partition 0: writes are refused: the leader cannot store records; " +
 				"topic t, partition 1: a replica is not in sync; writes go on"},

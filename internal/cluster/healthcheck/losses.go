@@ -6,14 +6,15 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 )
 
 // OpenLosses reports a problem until an operator has accepted every data loss in the loss ledger. The broker stays
 // ready, because taking it out of service would not bring any record back.
 func OpenLosses(image *meta.Image) (c finding.Finding) {
 	if open, places := openIncidents(image, false); open > 0 {
-		c = finding.RecordsLost.Newf("acknowledged records were lost, and nobody has accepted it: %d loss(es), in %s. "+
-			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", open, ListNames(places))
+		c = finding.RecordsLost.Newf("acknowledged records were lost, and nobody has accepted it: %s, in %s. "+
+			"`holdfast loss list` shows them, and `holdfast loss accept` ends this message", units.Plural(open, "loss"), ListNames(places))
 		if mayAllBeIntact(image.Losses(), slices.Collect(image.DamagedObjects()), image.IsLost) {
 			c = finding.RecordsLost.Newf("evicted records cannot be read, but may be intact, in %s. "+
 				"`holdfast archive status` names their objects, and this message ends when those are readable again", ListNames(places))

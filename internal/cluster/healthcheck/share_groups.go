@@ -44,6 +44,6 @@ func DescribeStuck(kind wire.QueueProblem, group, why string) Stuck {
 // StuckShareGroup returns the check about a share group that is stuck in some partitions of a topic. It is only a
 // warning, because it does not make any restart unsafe.
 func StuckShareGroup(group, topic string, partitions int, since time.Duration, s Stuck) finding.Finding {
-	return finding.StuckShareGroup.Newf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
-		"%s (%s). %s", group, partitions, topic, units.Duration(since.Round(time.Second)), s.What, s.Why, s.Fix)
+	return finding.StuckShareGroup.Newf("share group %q has been stuck in %s of topic %s for %v: "+
+		"%s (%s). %s", group, units.Plural(partitions, "partition"), topic, units.Duration(since.Round(time.Second)), s.What, s.Why, s.Fix)
 }

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -109,15 +110,16 @@ func (s StoppingBroker) neededLinks(image *meta.Image, stays func(kafka.BrokerID
 // String explains why the broker delays its shutdown.
 func (w StopWait) String() string {
 	if len(w.Uncommitted) > 0 {
-		return fmt.Sprintf("without this broker, records are lost that it has acknowledged with acks=1 in %d partition(s), such as %s-%d: "+
-			"its links to their other replicas are broken", len(w.Uncommitted), w.Uncommitted[0].Topic, w.Uncommitted[0].Partition)
+		return fmt.Sprintf("without this broker, records are lost that it has acknowledged with acks=1 in %s, such as %s-%d: "+
+			"its links to their other replicas are broken",
+			units.Plural(len(w.Uncommitted), "partition"), w.Uncommitted[0].Topic, w.Uncommitted[0].Partition)
 	}
 	if w.Partitions == 0 && len(w.Links) > 0 {
 		return fmt.Sprintf("without this broker, writes would stop until the link between %s works again", w.Links[0])
 	}
 	which := fmt.Sprintf("%s-%d", w.First.Topic, w.First.Partition)
 	if w.Partitions > 1 {
-		which += fmt.Sprintf(" and %d more partition(s)", w.Partitions-1)
+		which += " and " + units.Plural(w.Partitions-1, "more partition")
 	}
 	return fmt.Sprintf("without this broker, %s would refuse writes until broker %s has caught up", which, joined(w.Awaited, " and "))
 }

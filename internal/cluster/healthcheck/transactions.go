@@ -411,8 +411,8 @@ func TxnTopicCreatable(s *config.Broker, brokers int) (c finding.Finding) {
 	}
 	if factor > brokers {
 		c = finding.TransactionTopicUncreatable.Newf(
-			"no transaction can begin: %s is %d, and the cluster has %d broker(s); start more, or remove the setting",
-			setting, factor, brokers)
+			"no transaction can begin: %s is %d, and the cluster has %s; start more, or remove the setting",
+			setting, factor, units.Plural(brokers, "broker"))
 	}
 	return c
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -48,9 +49,9 @@ func (p *Partition) Writes() string {
 			}
 		}
 		if slowest.Lacks > 0 {
-			return fmt.Sprintf("%d write(s) wait: %s", p.Waiting, slowest.condition())
+			return fmt.Sprintf("%s: %s", units.PluralAs(p.Waiting, "write waits", "writes wait"), slowest.condition())
 		}
-		return fmt.Sprintf("%d write(s) wait", p.Waiting)
+		return units.PluralAs(p.Waiting, "write waits", "writes wait")
 	}
 	return ""
 }
@@ -100,7 +101,7 @@ func (r Replica) condition() string {
 	case r.Down:
 		text += " is down"
 	case r.Lacks > 0:
-		text += fmt.Sprintf(" lacks %d record(s)", r.Lacks)
+		text += " lacks " + units.Plural(r.Lacks, "record")
 	case r.Silent != nil:
 		text += ": " + r.Silent.Error()
 	case !r.InSync:

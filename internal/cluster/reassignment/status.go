@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -343,8 +344,8 @@ func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
 		return ""
 	}
 	first := lasting[0]
-	return fmt.Sprintf("%d partition(s) cannot be reassigned, "+
-		"such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
+	return fmt.Sprintf("%s cannot be reassigned, "+
+		"such as %s: %s", units.Plural(len(lasting), "partition"), placeOf(first.Topic, first.Partition), first.Reason())
 }
 
 // Deletions describes the deleted topics that are kept for undeletion. It is the response to GET /v1/deleted.

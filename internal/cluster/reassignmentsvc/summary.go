@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -29,9 +30,8 @@ func summaryOf(in reassignment.Input, plan *reassignment.Plan) *Summary {
 		s := plan.Status()
 		o.Running, o.Planned, o.Stuck, o.BytesLeft = s.RunningCount, s.PlannedCount, s.StuckCount, s.BytesLeft
 		if s.StuckCount > 0 {
-			o.Warnings = append(o.Warnings, fmt.Sprintf("%d partition(s) cannot be reassigned, such as %s: %s. `holdfast cluster "+
-				"moves` lists them",
-				s.StuckCount, s.Stuck[0].Place, s.Stuck[0].Reason))
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%s cannot be reassigned, such as %s: %s. `holdfast cluster "+
+				"moves` lists them", units.Plural(s.StuckCount, "partition"), s.Stuck[0].Place, s.Stuck[0].Reason))
 		}
 		if s.Waits != "" {
 			o.Warnings = append(o.Warnings, "the balance waits: "+s.Waits)

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 type emptyingPlan struct {
@@ -68,6 +69,6 @@ func applyTrim(r *console.Request, trim plan.Trim) error {
 			first = cmp.Or(first, position.InPartition(trim.Topic, done.Partition, done.Err))
 		}
 	}
-	return failure.WithFix(first, "%d of %d partition(s) may still have their records. The other partitions were emptied.",
-		failed, len(trim.Steps))
+	return failure.WithFix(first, "Records may remain in %d of %s. The other partitions were emptied.",
+		failed, units.Plural(len(trim.Steps), "partition"))
 }

@@ -433,7 +433,7 @@ func TestForms_RefuseWhatABrokerThatIsDownWouldHaveToTell(t *testing.T) {
 		plans[topic] = d.b.Await("/change/delete-topic?topic="+topic, "to confirm")
 	}
 	d.Stop(2)
-	d.b.Await("/change/delete-topic?topic="+on[1], "1 partition(s) of __consumer_offsets have no leader")
+	d.b.Await("/change/delete-topic?topic="+on[1], "no leader for 1 partition of __consumer_offsets")
 	d.want(d.confirm(plans[on[1]], on[1]), http.StatusConflict, unknown)
 	d.want(d.confirm(plans[on[3]], on[3]), http.StatusConflict, unknown, "1 partition that no broker serves now")
 }

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 type growthForm struct {
@@ -35,8 +36,8 @@ func addPartitions(r *console.Request) (dialog.Dialog, error) {
 func proposeGrowth(r *console.Request, f growthForm) (dialog.Proposal, error) {
 	total, err := strconv.ParseInt(f.Total, 10, 32)
 	if err != nil || int(total) <= f.Now {
-		return dialog.Proposal{}, failure.Usagef("the topic has %d partition(s), and partitions cannot be removed: expected a larger "+
-			"total, but got %q", f.Now, f.Total)
+		return dialog.Proposal{}, failure.Usagef("the topic has %s, and partitions cannot be removed: expected a larger "+
+			"total, but got %q", units.Plural(f.Now, "partition"), f.Total)
 	}
 	g, err := plan.GrowTopics(r.Context(), r.Conn, plan.GrowthRequest{Topics: []string{f.Topic}, Total: int(total)})
 	if err := plan.FirstError(g.Topics, err); err != nil {

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/resend"
 	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/units"
 )
 
 // resendLimits bounds a resend of dead letters from the console, so that it finishes within the request timeout. It
@@ -70,7 +71,8 @@ func proposeResend(r *console.Request, group string, words resend.Args) (dialog.
 	return dialog.Proposal{Plan: shown, LossKinds: p.Kinds(), Command: line, Button: "Send the jobs", Next: console.GroupURL(group),
 		ResultNotice: notice, Apply: func() error {
 			done, err := p.Send(r.Context())
-			*notice = fmt.Sprintf("%d job(s) were sent, and %d dead letter(s) cannot be resent.", done.Jobs, done.Left)
+			*notice = fmt.Sprintf("%s sent, and %s cannot be resent.",
+				units.PluralAs(done.Jobs, "job was", "jobs were"), units.Plural(done.Left, "dead letter"))
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
 				err = errors.New("some dead letters of the plan could not be sent")
 			}

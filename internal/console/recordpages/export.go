@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -193,7 +194,7 @@ func (x *exporter) noteOmissions(stop string) {
 	}
 	note(x.omitted > 0, "%d more records, batches or partitions are missing.", x.omitted)
 	note(!x.IsComplete() && !x.Stuck, "The download was cut after %s.", stop)
-	note(x.Deleted > 0, "%d offset(s) were deleted before the search reached them.", x.Deleted)
+	note(x.Deleted > 0, "%s deleted before the search got there.", units.PluralAs(x.Deleted, "offset was", "offsets were"))
 	note(x.Search.Part() != "", "The search covers only the partitions %s.", x.Search.Part())
 	if at := x.Unsearched(); at != nil {
 		note(true, "Some records with a schema id were not decoded, and may match. One is offset %d of partition %d.",

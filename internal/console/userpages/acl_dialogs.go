@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -136,7 +137,7 @@ func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (d
 		func(ctx context.Context) (accessadmin.AccessReport, error) { return readAccessReport(ctx, r) })
 	return dialog.Proposal{Plan: shown, LossKinds: shown.ACLs.kinds(), IsBlocked: len(missing) == 0, Command: line,
 		Button: "Create the ACLs", Destructive: shown.Denies, Next: "/rules",
-		Notice: fmt.Sprintf("%d ACL(s) were created.", len(missing)),
+		Notice: units.PluralAs(len(missing), "ACL was", "ACLs were") + " created.",
 		Apply:  func() error { return allAccepted(accessadmin.CreateACLs(r.Context(), r.Conn.Client, missing)) }}, nil
 }
 
@@ -144,7 +145,7 @@ func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (d
 func allAccepted(refusals []error, err error) error {
 	total := len(refusals)
 	if refusals = slices.DeleteFunc(refusals, func(e error) bool { return e == nil }); len(refusals) > 0 {
-		return fmt.Errorf("the broker has refused %d of %d ACL(s): %w", len(refusals), total, refusals[0])
+		return fmt.Errorf("the broker has refused %d of %s: %w", len(refusals), units.Plural(total, "ACL"), refusals[0])
 	}
 	return err
 }
@@ -175,8 +176,9 @@ func deleteACL(r *console.Request) (dialog.Dialog, error) {
 		}
 		shown := aclPlanOf(r, rules, true)
 		return dialog.Proposal{Plan: shown, LossKinds: shown.ACLs.kinds(), Command: deletionCommand(shown.ACLs.Lines[0]),
-			Button: "Delete the ACLs", Destructive: true, Next: "/rules", Notice: fmt.Sprintf("%d ACL(s) were deleted.", len(rules)),
-			Apply: func() error { return allAccepted(accessadmin.DeleteACLs(r.Context(), r.Conn.Client, rules)) }}, nil
+			Button: "Delete the ACLs", Destructive: true, Next: "/rules",
+			Notice: units.PluralAs(len(rules), "ACL was", "ACLs were") + " deleted.",
+			Apply:  func() error { return allAccepted(accessadmin.DeleteACLs(r.Context(), r.Conn.Client, rules)) }}, nil
 	}
 	return dialog.Dialog{Title: "Delete ACLs", Section: "/users", Back: "/rules", Name: "acl", Propose: propose},
 		r.NeedOnCluster(kadm.OpAlter)

@@ -31,7 +31,7 @@ func TestDialogs_ChangeOnlyWhatTheyShow_AndNeverRepeatAPassword(t *testing.T) {
 	want(t, b.Get("/change/delete-user?user=admin"), http.StatusOK, "You are logged in as this user")
 
 	acl := "/change/create-acl?plan=1&resource=group&name=" + name + "&user=" + name + "&operation="
-	want(t, b.Confirm(b.Get(acl+"read")), http.StatusOK, "1 ACL(s) were created")
+	want(t, b.Confirm(b.Get(acl+"read")), http.StatusOK, "1 ACL was created")
 	want(t, b.Get(acl+"read"), http.StatusOK, "exist already", "!Create the ACLs")
 	want(t, b.Get("/change/create-acl?plan=1&resource=cluster&user=*&permission=deny&operation=alter"), http.StatusOK, "You may lose")
 	want(t, b.Get("/change/grant-role?plan=1&role=consumer&user=ann&topics=a"), http.StatusUnprocessableEntity,
@@ -40,11 +40,11 @@ func TestDialogs_ChangeOnlyWhatTheyShow_AndNeverRepeatAPassword(t *testing.T) {
 	// A deletion is refused if its line has gained an operation, and leaves the other lines alone.
 	deletion := html.UnescapeString(regexp.MustCompile(`/change/delete-acl[^"]*`).FindString(b.Get("/rules").Body))
 	shown = b.Get(deletion)
-	want(t, b.Confirm(b.Get(acl+"delete")), http.StatusOK, "were created")
-	want(t, b.Confirm(b.Get(acl+"read&host=10.0.0.7")), http.StatusOK, "were created")
+	want(t, b.Confirm(b.Get(acl+"delete")), http.StatusOK, "1 ACL was created")
+	want(t, b.Confirm(b.Get(acl+"read&host=10.0.0.7")), http.StatusOK, "1 ACL was created")
 	shown = b.Confirm(shown)
 	want(t, shown, http.StatusConflict, "not the plan that you were shown", "read, delete", "--allow read,delete")
-	want(t, b.Confirm(shown), http.StatusOK, "2 ACL(s) were deleted", "10.0.0.7", "!anywhere")
+	want(t, b.Confirm(shown), http.StatusOK, "2 ACLs were deleted", "10.0.0.7", "!anywhere")
 
 	shown = b.Get("/change/delete-user?user=" + name)
 	want(t, shown, http.StatusOK, "ACLs remain")

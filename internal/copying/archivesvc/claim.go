@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/platform/parallel"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -235,9 +236,10 @@ func (s *Service) checkHasPoint(ctx context.Context, a archivestore.Archive, poi
 	if !point.IsComplete() {
 		restore = restore.With("--allow-incomplete")
 	}
-	return nil, lacking[:min(len(lacking), archivecall.ItemsMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
+	return nil, lacking[:min(len(lacking), archivecall.ItemsMax)], objects.Errorf(cause, "point %s has records in %s that "+
 		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics first, as with `%s`, "+
-		"or give the records up with --force", id, len(lacking), first.Topic, first.Partition, first.Text, restore)
+		"or give the records up with --force",
+		id, units.Plural(len(lacking), "partition"), first.Topic, first.Partition, first.Text, restore)
 }
 
 func (h localTopics) checkTopics(ctx context.Context, point *archivestore.ChosenPoint) error {

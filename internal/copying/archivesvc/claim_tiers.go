@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -67,9 +68,9 @@ func checkCarried(ctx context.Context, a archivestore.Archive, image *meta.Image
 	}
 	if u.partitions = sortErrors(u.partitions)[:min(len(damaged), archivecall.ItemsMax)]; len(damaged) > 0 {
 		first := u.partitions[0]
-		u.err = refuse("the evicted records of %d partition(s) cannot be found, such as %.300s-%d: %s. Put the manifests back, or "+
-			"restore those topics from the newest point. With --force, the brokers treat the manifests as damaged", len(damaged),
-			first.Topic, first.Partition, first.Text)
+		u.err = refuse("the evicted records of %s cannot be found, such as %.300s-%d: %s. Put the manifests back, or "+
+			"restore those topics from the newest point. With --force, the brokers treat the manifests as damaged",
+			units.Plural(len(damaged), "partition"), first.Topic, first.Partition, first.Text)
 	}
 	return len(all), u
 }

@@ -278,7 +278,7 @@ func (r *Round) withStarts(g mirrorsource.Group, ids map[string]kafka.TopicID) [
 	for _, at := range first {
 		why := mirrorsource.Errorf(mirrorcall.Limited, "it has no offset at the source, and reads the partition from its start here")
 		if more := count[at.Topic] - 1; more > 0 {
-			why.Text += fmt.Sprintf("; the same holds for %d more partition(s) of the topic", more)
+			why.Text += fmt.Sprintf("; the same holds for %s of the topic", units.Plural(more, "more partition"))
 		}
 		r.limited = append(r.limited, mirrorcall.Note{Group: g.Name, Topic: at.Topic, Partition: at.Partition, Error: *why})
 	}

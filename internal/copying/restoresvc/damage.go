@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -67,7 +68,7 @@ func (p *restorePlanner) warnOfDamage() {
 		}
 	}
 	if count > 0 {
-		p.warn("with %d damaged object(s), the restore %s end by itself. %s", count, outcome, p.verifiedPointHint())
+		p.warn("with %s, the restore %s end by itself. %s", units.Plural(count, "damaged object"), outcome, p.verifiedPointHint())
 	}
 }
 

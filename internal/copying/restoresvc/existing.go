@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -39,8 +40,8 @@ func (p *restorePlanner) skipExisting(here *meta.Topic, t *archive.Topic) archiv
 	case hasSameRecords(here, t):
 		// The operator may have chosen the older copy on purpose, so the topic does not count as missing.
 		if n := uncopiedOffsets(here, t); n > 0 {
-			x.Why = fmt.Sprintf("it exists here, as an older copy that lacks the newest %d offset(s) of the backup; to get their "+
-				"records, restore the backup under another name with --topic and --as", n)
+			x.Why = fmt.Sprintf("it exists here, as an older copy that lacks the newest %s of the backup; to get the missing "+
+				"records, restore the backup under another name with --topic and --as", units.Plural(n, "offset"))
 		}
 	case t.Offsets() == 0:
 		x.Why = "another topic has its name here, and the backup has no records of it"

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/copying/mirrorsvc"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 )
@@ -165,8 +166,8 @@ func (p *restorePlanner) choose(ctx context.Context) error {
 		p.resumed, p.Resumed, p.Number = begun, true, begun.Number
 	}
 	if passed := p.point.Skipped; len(passed) > 0 {
-		p.warn("%d newer point(s) cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
-			len(passed), passed[0].Point, passed[0].Error.Text)
+		p.warn("%s cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
+			units.Plural(len(passed), "newer point"), passed[0].Point, passed[0].Error.Text)
 	}
 	if p.Point.Silent > 0 {
 		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)
@@ -295,8 +296,8 @@ func (p *restorePlanner) countGroups() {
 		p.Groups, p.GroupsSkipped = 0, p.Groups
 	}
 	if p.GroupsSkipped > 0 {
-		p.warn("%d group(s) get no offsets in %s, where they would have a lag that nobody reads; --group-offsets gives them those of "+
-			"the point", p.GroupsSkipped, p.call.Restore.As)
+		p.warn("%s no offsets in %s, to avoid a lag that nobody reads; --group-offsets restores those of "+
+			"the point", units.PluralAs(p.GroupsSkipped, "group gets", "groups get"), p.call.Restore.As)
 	}
 }
 

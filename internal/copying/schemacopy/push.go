@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -156,8 +157,8 @@ func (p *Push) withoutInherited(s schema.Subject) schema.Subject {
 	}
 	if len(lacking) > 0 {
 		p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.Unsupported, Subject: s.Name, Text: fmt.Sprintf(
-			"the inherited metadata of %d version(s) of subject %q, first version %d, cannot go through Confluent's API; "+
-				"an export to a file has it", len(lacking), s.Name, lacking[0])})
+			"the inherited metadata of %s of subject %q, first version %d, cannot go through Confluent's API; "+
+				"an export to a file has it", units.Plural(len(lacking), "version"), s.Name, lacking[0])})
 	}
 	return s
 }

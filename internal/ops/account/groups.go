@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/units"
 )
 
 // groupsMax is the maximum number of groups in one report.
@@ -69,7 +70,8 @@ func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
 		case err != nil:
 			rest.noteUnknown("whether every group has a coordinator: %v", err)
 		case leaderless > 0:
-			rest.noteUnknown("groups without a coordinator are missing: %d partition(s) of __consumer_offsets have no leader", leaderless)
+			rest.noteUnknown("groups without a coordinator are missing: __consumer_offsets has %s without a leader",
+				units.Plural(leaderless, "partition"))
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append(lag.Names(listed), withGaps...))))

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // Report is the result of the pre-migration check, which looks for anything that would not work in this cluster.
@@ -76,7 +77,7 @@ func (l Link) Check(ctx context.Context, topics TopicSelector) (Report, error) {
 		return r, err
 	}
 	r.Topics = plan.Topics
-	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
+	r.conclude("source", "cluster %s answers, with %s", display.Dash(plan.Source), units.Plural(plan.cluster.Brokers, "broker"))
 	told, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetAccess})
 	if err != nil {
 		err = r.addSourceError("source", err)
@@ -169,7 +170,7 @@ func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 		Fix: Fix(r.Link, mirrorsource.NameTaken)})
 	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "topics", Text: "the link's user may not read these", Names: unread,
 		Fix: "Give it READ on them at the source"})
-	r.conclude("topics", "%d with %d partition(s) can be copied", len(plan.Topics), partitions)
+	r.conclude("topics", "%d with %s can be copied", len(plan.Topics), units.Plural(partitions, "partition"))
 	if len(plan.Unidentified) > 0 {
 		r.add(finding.Finding{Severity: finding.Warning, Subject: "topics", Text: UnidentifiedWarning})
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // TopicResult says what creating mirrors does, or would do, with one source topic.
@@ -278,7 +279,7 @@ func (l Link) Throttle(ctx context.Context, rate int64) error {
 func (l Link) PlanRemoval(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
 	s, found, err := l.find(ctx)
 	if names := namesOf(copying(s.Topics)); len(names) > 0 {
-		err = failure.WithFix(fmt.Errorf("link %s still copies %d topic(s), such as %s", l.Name, len(names), names[0]),
+		err = failure.WithFix(fmt.Errorf("link %s still copies %s, such as %s", l.Name, units.Plural(len(names), "topic"), names[0]),
 			"Promote them with `%s`, or delete them with `holdfast topic delete`.", shell.Holdfast("mirror promote").With("--link", l.Name))
 	}
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -133,8 +134,8 @@ func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) 
 		return waits, nil
 	})
 	if waits != "" {
-		l.progressf("warning: if the source loses records during the copy, groups may skip others unnoticed in %d partition(s): %s",
-			len(highest), waits)
+		l.progressf("warning: if the source loses records during the copy, groups may skip others unnoticed in %s: %s",
+			units.Plural(len(highest), "partition"), waits)
 	}
 	return err
 }

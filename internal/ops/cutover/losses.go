@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -133,7 +134,7 @@ func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ e
 		case w == nil, w.LateCheckAge == 0, w.LateCheckAge >= ago: // A poll of the same instant may have come first.
 			return "the controller looks at the source every 10 seconds", err
 		case w.Uncompared > 0 && w.UncomparedFor == nil:
-			return fmt.Sprintf("%d partition(s) are being compared with the source", w.Uncompared), err
+			return units.PluralAs(w.Uncompared, "partition is", "partitions are") + " being compared with the source", err
 		}
 		return "", err
 	})
@@ -142,8 +143,8 @@ func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ e
 			StatusCommand(l.Name))
 	}
 	if err == nil && status.Controller.Uncompared > 0 {
-		l.progressf("warning: %d partition(s) could not be compared with the source, and may have more: %s", status.Controller.Uncompared,
-			status.Controller.UncomparedFor.Text)
+		l.progressf("warning: %s could not be compared with the source, and may have more: %s",
+			units.Plural(status.Controller.Uncompared, "partition"), status.Controller.UncomparedFor.Text)
 	}
 	return status, err
 }

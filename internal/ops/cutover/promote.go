@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -409,13 +410,13 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 		}
 	}
 	if len(jobs) > 0 {
-		l.progressf("comparing %d compacted partition(s) with the source", len(jobs))
+		l.progressf("comparing %s with the source", units.Plural(len(jobs), "compacted partition"))
 	}
 	all, err := l.compareAll(ctx, jobs)
 	for _, c := range all {
 		switch place := at(c.Topic, c.Partition).String(); {
 		case c.Differences > 0:
-			list = append(list, obstacle(Differs, place, "%d difference(s), such as %s", c.Differences, c.First[0]))
+			list = append(list, obstacle(Differs, place, "%s, such as %s", units.Plural(c.Differences, "difference"), c.First[0]))
 		case c.Unfinished != nil:
 			list = append(list, obstacle(c.Unfinished.Cause, place, "it could not be compared: %s", c.Unfinished.Text))
 		}

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/drop"
 )
 
@@ -75,7 +76,7 @@ func missingTopicFindings(all []drop.MissingTopic) (list []finding.Finding) {
 	}
 	if more > 0 {
 		list = append(list, finding.MissingTopic.With(finding.Finding{
-			Text: fmt.Sprintf("clients keep asking for %d more topic(s) that do not exist", more),
+			Text: fmt.Sprintf("clients keep asking for %s not exist", units.PluralAs(more, "more topic that does", "more topics that do")),
 			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list -O json"}}))
 	}
 	return list
@@ -98,7 +99,7 @@ func dropFindings(all []dropadvice.Producer) (list []finding.Finding) {
 	if more := len(all) - len(list); more > 0 {
 		last := list[len(list)-1]
 		list = append(list, last.Kind.With(finding.Finding{Severity: last.Severity,
-			Text: fmt.Sprintf("%d more producer(s) have errors", more),
+			Text: units.PluralAs(more, "more producer has", "more producers have") + " errors",
 			Why:  fmt.Sprintf("the doctor names only %d", len(list)), Commands: []string{"holdfast producer list --errors"}}))
 	}
 	return list

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/platform/units"
 )
 
 // ShareStats holds the record counts of a share group or of one share-partition. Waiting, InFlight and Archiving
@@ -272,7 +273,7 @@ func (c DeadLetterCounts) ExpiredText() string {
 	case c.Expired == Unknown:
 		return "unknown"
 	case c.Expired > 0:
-		text += fmt.Sprintf(" dead letter(s), of which %d had not been resent", c.ExpiredUnsent)
+		text = fmt.Sprintf("%s, of which %d had not been resent", units.Plural(c.Expired, "dead letter"), c.ExpiredUnsent)
 	}
 	if c.Elsewhere > 0 {
 		text += fmt.Sprintf("; %d more went to another dead letter topic, or to one that was deleted", c.Elsewhere)

@@ -175,7 +175,7 @@ func uncomparedFindings(w *mirrorcall.ControllerStatus) []occurrence {
 		return nil
 	}
 	f := occurrence{kind: finding.PromotionUncompared, cause: Uncompared,
-		predicate: fmt.Sprintf("it is not known yet whether the source has other records in %d promoted partition(s)", w.Uncompared)}
+		predicate: "it is not known yet whether the source has other records in " + units.Plural(w.Uncompared, "promoted partition")}
 	if w.UncomparedFor != nil {
 		f.severity, f.detail = finding.Warning, w.UncomparedFor.Text
 	}

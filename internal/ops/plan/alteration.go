@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -228,7 +229,8 @@ func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expi
 		sizes, unknown = sizesOf(ctx, adm, c.Topic, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
 		if e.Evicted = evictedIn(ctx, adm, c.Topic, kept); e.Evicted > 0 {
-			e.Unknown = cmp.Or(e.Unknown, fmt.Errorf("the size of %d evicted record(s), which %s also counts", e.Evicted, SizeKey))
+			e.Unknown = cmp.Or(e.Unknown, fmt.Errorf("the size of %s, which %s also counts",
+				units.Plural(e.Evicted, "evicted record"), SizeKey))
 		}
 	}
 	waiting := c.Before.waitingAfter(c.Configs)

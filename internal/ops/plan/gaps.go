@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -52,8 +53,8 @@ func (g *Gaps) addUnlistedGroups(ctx context.Context, conn *ops.Conn, may cluste
 	if err != nil {
 		g.addUnknown(position.InPartition(kafka.OffsetsTopic, -1, err))
 	} else if n > 0 {
-		g.addUnknown(fmt.Errorf("some groups cannot be asked what they have read: %d partition(s) of %s have no leader",
-			n, kafka.OffsetsTopic))
+		g.addUnknown(fmt.Errorf("some groups cannot be asked what they have read: there is no leader for %s of %s",
+			units.Plural(n, "partition"), kafka.OffsetsTopic))
 	}
 }
 

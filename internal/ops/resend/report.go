@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -46,8 +47,9 @@ type Report struct {
 // their dead letters have expired.
 func (r Report) Warnings() (list []string) {
 	if r.Counts.ExpiredUnsent > 0 {
-		list = append(list, fmt.Sprintf("%d dead letter(s) were deleted by retention or a trim before they were resent. To keep dead "+
-			"letters longer, raise retention.ms of their topic.", r.Counts.ExpiredUnsent))
+		list = append(list, fmt.Sprintf("%s deleted by retention or a trim without being resent. To keep dead "+
+			"letters longer, raise retention.ms of their topic.",
+			units.PluralAs(r.Counts.ExpiredUnsent, "dead letter was", "dead letters were")))
 	}
 	if r.MaybeSent > 0 {
 		list = append(list, fmt.Sprintf("Whether %d of the jobs were sent before is not known: their dead letters are from another "+

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
@@ -153,7 +154,7 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 		}
 	}
 	if len(offline) > 0 {
-		f.noteMissing("%d partition(s) of %s have no leader", len(offline), kafka.TransactionsTopic)
+		f.noteMissing("there is no leader for %s of %s", units.Plural(len(offline), "partition"), kafka.TransactionsTopic)
 	}
 	ids, err := choose()
 	if err != nil {

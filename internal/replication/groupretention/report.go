@@ -84,8 +84,8 @@ func (t *Tally) Report(left time.Duration) Report {
 
 // Text returns the cluster health warning about records that are kept for the group. `left` is Report.Left.
 func (w Wait) Text(left time.Duration) string {
-	text := fmt.Sprintf("topic %s keeps %s past its retention in %d partition(s), up to %s old, because %s",
-		w.Topic, units.Size(w.Bytes), w.Partitions, units.Duration(w.Age), w.For.Why())
+	text := fmt.Sprintf("topic %s keeps %s past its retention in %s, up to %s old, because %s",
+		w.Topic, units.Size(w.Bytes), units.Plural(w.Partitions, "partition"), units.Duration(w.Age), w.For.Why())
 	if left > 0 {
 		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", units.Duration(left))
 	}
@@ -115,7 +115,7 @@ func (r Report) RefusedText(topic, group string, partitions int) string {
 			kept += w.Bytes
 		}
 	}
-	text := fmt.Sprintf("topic %s refuses writes in %d partition(s), because a disk is nearly full and ", topic, partitions)
+	text := fmt.Sprintf("topic %s refuses writes in %s, because a disk is nearly full and ", topic, units.Plural(partitions, "partition"))
 	if kept == 0 {
 		return text + fmt.Sprintf("the last room is for the commits of %s. Make room: nothing of the topic is overdue on this disk",
 			group)

@@ -87,7 +87,7 @@ func TestTally_NamesGroupBytesAgeAndTime(t *testing.T) {
 			(70+hours)*time.Hour)
 	}
 	r := tally.Report(5 * time.Hour)
-	for _, want := range []string{"3.0 GiB", "2 partition(s)", "2d", `"billing"`, "about 5h"} {
+	for _, want := range []string{"3.0 GiB", "2 partitions", "2d", `"billing"`, "about 5h"} {
 		if text := r.Waits[0].Text(r.Left); !strings.Contains(text, want) {
 			t.Errorf("%q lacks %q", text, want)
 		}

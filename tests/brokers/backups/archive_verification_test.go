@@ -187,7 +187,7 @@ func TestSound_ALostPointIsNotPassedOverInSilence(t *testing.T) {
 		corruptions["lost"](v, v.Stored(".point")[3])
 		call := fixture.RestoreAs("orders", "copy", "")
 		call.DryRun = true
-		if said := v.Call(call).Plan.Warnings; !strings.Contains(fmt.Sprint(said), "1 newer point(s) cannot be read") {
+		if said := v.Call(call).Plan.Warnings; !strings.Contains(fmt.Sprint(said), "1 newer point cannot be read") {
 			t.Errorf("the plan says %q", said)
 		}
 		wantFailure(v, archivecall.Call{Kind: archivecall.Verify}, objects.Missing, "read point")

@@ -159,7 +159,7 @@ func TestMissed_HealthWarnsOfANamedGroup(t *testing.T) {
 		wantMetric(s, "holdfast_unread_kept_bytes", float64(dirs.Size()))
 		<-time.After(10 * time.Second)
 		s.WantMissed("billing", "retention 5 to 19")
-		if c := s.Brokers[0].Check("missed records"); !c.OK || !strings.Contains(c.Reason, "has missed 15 offset(s) of topic orders") {
+		if c := s.Brokers[0].Check("missed records"); !c.OK || !strings.Contains(c.Reason, "has missed 15 offsets of topic orders") {
 			s.T.Errorf("health says %+v", c)
 		}
 	})

@@ -100,7 +100,7 @@ func TestUnread_RetentionWaitsForEveryNamedGroup(t *testing.T) {
 		brokertest.CommitOrders(f.T, f.Admin, "other", 30)
 		brokertest.CommitOrders(f.T, f.Admin, "billing", 15)
 		f.wantStart(10, "after a commit of 15")
-		f.wantHealth(`past its retention in 1 partition(s)`)
+		f.wantHealth(`past its retention in 1 partition`)
 		f.set(config.GroupsKey, "billing, audit")
 		brokertest.CommitOrders(f.T, f.Admin, "billing", 30)
 		brokertest.CommitOrders(f.T, f.Admin, "audit", 31)
@@ -311,7 +311,7 @@ func TestUnread_AFillingDiskStopsOnlyTheTopicThatWaits(t *testing.T) {
 			f.Brokers[full].LeaveFree(45) // 65 % of the disk is used
 			refuses(false, "with nothing overdue")
 			refuses(true, "with an overdue record")
-			f.wantHealth(`refuses writes in 1 partition(s), because a disk is nearly full and it keeps its records for group "billing"`)
+			f.wantHealth(`refuses writes in 1 partition, because a disk is nearly full and it keeps its records for group "billing"`)
 			if said := f.PartitionStatus(f.Brokers[0], "orders").RefusesFor; said != `group "billing"` {
 				f.T.Errorf("the partition says that it refuses for %q", said)
 			}

@@ -155,7 +155,7 @@ func TestGrowth_WhatCannotBeDoneIsRefused(t *testing.T) {
 			}
 		}
 		refused(kerr.PolicyViolation, "has no broker 9", 9)
-		refused(kerr.PolicyViolation, "only 2 broker(s) would stay", 1, 2)
+		refused(kerr.PolicyViolation, "only 2 brokers would stay", 1, 2)
 		refused(kerr.InvalidRequest, "name 1 to")
 		for _, b := range g.Brokers {
 			free, total, _ := b.Env.FS.Space(brokertest.DataDir)

@@ -50,7 +50,7 @@ func TestStalls_AnOperatorsMoveIsListed(t *testing.T) {
 			g.T.Fatal(err, r)
 		}
 		<-time.After(reassignment.IdleTimeout + 2*time.Second)
-		wantWarning(g, "1 partition(s) cannot be reassigned, such as orders/0")
+		wantWarning(g, "1 partition cannot be reassigned, such as orders/0")
 	})
 }
 

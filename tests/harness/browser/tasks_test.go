@@ -273,12 +273,12 @@ func (d daily) changeACLs() {
 	p.Type("[name=name]", "ord*")
 	d.plan("A deny ACL overrides")
 	d.refuseViewer(needsAlter)
-	d.confirm("Create the ACLs", "1 ACL(s) were created")
+	d.confirm("Create the ACLs", "1 ACL was created")
 	alice.Await("/topics/orders/records", "You lack the permission")
 
 	follow(p, "a[href*='permission=deny']", "Delete")
 	d.refuseViewer(needsAlter)
-	d.confirm("Delete the ACLs", "1 ACL(s) were deleted")
+	d.confirm("Delete the ACLs", "1 ACL was deleted")
 	alice.Await("/topics/orders/records", "Oslo")
 	d.isNotOffered("/rules", "Create an ACL", "Grant a role", "Delete")
 }

@@ -40,7 +40,7 @@ func TestShout_CopiesEachRecordOnce(t *testing.T) {
 	if got := b.Run("", "consume", "shouts", "-o", ":end", "-f", `%v\n`); got != want+want {
 		t.Errorf("with the aborted records of the first run: %q", got)
 	}
-	if got := b.Run("", "group", "describe", "shouters"); !strings.Contains(got, "Lag:             0 record(s)") {
+	if got := b.Run("", "group", "describe", "shouters"); !strings.Contains(got, "Lag:             0 records") {
 		t.Errorf("the offsets were not committed with the records:\n%s", got)
 	}
 }

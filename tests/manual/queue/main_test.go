@@ -54,7 +54,7 @@ func TestWork_FinishesEveryJob(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := b.Run("", "group", "describe", "workers")
-	for _, want := range []string{"Lag:             0 record(s)", "Accepted:        2", "Dead letters:    1 (topic dlq.jobs)"} {
+	for _, want := range []string{"Lag:             0 records", "Accepted:        2", "Dead letters:    1 (topic dlq.jobs)"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing:\n%s", want, got)
 		}

@@ -238,7 +238,7 @@ func (r *release) audit(t *testing.T, what string) {
 func (r *release) awaitHealth(t *testing.T, brokers int) {
 	t.Helper()
 	r.sh(t, "kubectl -n logs rollout status sts/logs-holdfast")
-	r.awaitOutput(t, "hf cluster health --wait 1m", fmt.Sprintf("healthy: %d broker(s)", brokers))
+	r.awaitOutput(t, "hf cluster health --wait 1m", fmt.Sprintf("healthy: %d broker", brokers))
 }
 
 // containers returns the ids of the containers of brokers 0, 1 and 2. An id changes when its broker restarts.
