@@ -356,7 +356,8 @@ func (t *Table) Check(h record.Header) (Original, kafka.ErrorCode) {
 		return Original{}, kafka.ErrInvalidTxnState
 	case h.ProducerEpoch == e.epoch:
 		if b := e.find(h.LastSequence(), h.LastOffsetDelta); b != nil {
-			return Original{true, b.baseOffset(), b.lastOffset, b.timestamp, b.checksum}, kafka.ErrNone
+			o := Original{Exists: true, Base: b.baseOffset(), Last: b.lastOffset, AppendTime: b.timestamp, checksum: b.checksum}
+			return o, kafka.ErrNone
 		}
 		next = e.nextSequence()
 	}

@@ -48,7 +48,8 @@ func (a Allowance) covers(source Source, alarm Alarm) bool {
 var temporaryData = Allowance{Source: Health, Codes: []string{"temporary-directory", "volatile-file-system"},
 	Reason: "the rigs keep their data in a temporary directory"}
 
-// observations are the causes of lag that a healthy application can have.
+// observations are the causes of lag that a healthy application can have. The list is not taken from
+// lag.Reason.IsObservation, so that a change of the product cannot widen what this check allows.
 var observations = Allowance{Source: Groups, Reason: "the cause says what was seen, and blames nobody",
 	Codes: []string{"no members", "consumer behind", "no progress committed", "nothing committed", "not begun", "open transaction",
 		"pending offsets", "rebalancing", "revocation pending", "not assigned", "not discovered"}}
