@@ -34,6 +34,8 @@ type call struct {
 	interrupts chan os.Signal
 	start      command.StartBroker
 	out, err   *safeBuffer
+	// answerTimeout is 0 in a test that needs the timeout of users, such as one with a frozen broker.
+	answerTimeout time.Duration
 }
 
 // safeBuffer may be read while a command still writes.
@@ -81,7 +83,7 @@ func (u unhurried) AfterFunc(_ time.Duration, f func()) clock.Timer {
 }
 
 func newCall(input string) *call {
-	return &call{clock: unhurried{}, in: strings.NewReader(input), interrupts: make(chan os.Signal, 4),
+	return &call{clock: unhurried{}, in: strings.NewReader(input), interrupts: make(chan os.Signal, 4), answerTimeout: 15 * time.Second,
 		out: &safeBuffer{changed: make(chan struct{}, 1)}, err: &safeBuffer{changed: make(chan struct{}, 1)}}
 }
 
@@ -94,6 +96,7 @@ func (c *call) runTo(t *testing.T, out io.Writer, args ...string) int {
 	t.Helper()
 	p := cli.Program{Version: "test", StartBroker: c.start, Streams: command.Streams{In: c.in, Out: out, Err: c.err, InTTY: c.inTTY, ErrTTY: c.errTTY,
 		Env: c.env, Clock: c.clock, Interrupts: func() <-chan os.Signal { return c.interrupts }}}
+	p.AnswerTimeout = c.answerTimeout
 	return cli.Run(context.Background(), p, args)
 }
 

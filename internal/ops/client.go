@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,8 +25,11 @@ const (
 func (c ClientConfig) Options() []kgo.Opt {
 	return append(c.Secured.options(),
 		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialTimeout), kgo.DisableClientMetrics(),
-		kgo.ProduceRequestTimeout(c.RequestTimeout), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(TimeoutOverhead))
+		kgo.ProduceRequestTimeout(c.RequestTimeout), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(c.Overhead()))
 }
+
+// Overhead returns the TimeoutOverhead of clients with this configuration.
+func (c ClientConfig) Overhead() time.Duration { return cmp.Or(c.AnswerTimeout, TimeoutOverhead) }
 
 // NewClient creates the Kafka client for a request/response command, and the Links that track its connections. The
 // caller must close the client.
@@ -41,5 +45,5 @@ func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
 // ConnectTimeout returns how long to wait for unresponsive bootstrap brokers, including the time needed to diagnose
 // the failure.
 func (c ClientConfig) ConnectTimeout() time.Duration {
-	return time.Duration(max(1, len(c.Brokers)))*TimeoutOverhead + DialTimeout
+	return time.Duration(max(1, len(c.Brokers)))*c.Overhead() + DialTimeout
 }

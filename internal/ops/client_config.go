@@ -27,6 +27,7 @@ type ClientConfig struct {
 	Partitioner     string // Partitioner is validated only by produce.
 	SecretFile      string // SecretFile is the path of the broker secret, or empty for the default location.
 	RequestTimeout  time.Duration
+	AnswerTimeout   time.Duration // AnswerTimeout replaces TimeoutOverhead unless it is 0. Only tests set it.
 	Instance        string        // Instance is the group.instance.id of a consumer.
 	SessionTimeout  time.Duration // SessionTimeout is the consumer's session timeout; 0 means the client's default.
 	// SchemaRegistry holds schema registry properties as KEY=VALUE, lowest precedence first. They are validated

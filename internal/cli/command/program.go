@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -17,6 +18,9 @@ type Program struct {
 	// Name is the name by which the user invoked the program, for use in suggested commands. Empty means
 	// "holdfast".
 	Name string
+	// AnswerTimeout is how long a command waits for a broker's response before it tries another broker. Zero means
+	// three seconds. Tests raise it, because their brokers share a busy machine.
+	AnswerTimeout time.Duration
 }
 
 func (p Program) Called() string {

@@ -294,6 +294,7 @@ func (l *configLayers) read() (err error) {
 // apply merges the configuration sources, from the lowest precedence to the highest.
 func (l *configLayers) apply() (ops.ClientConfig, error) {
 	a, c := l.app, ops.DefaultClient()
+	c.AnswerTimeout = a.AnswerTimeout
 	var err error
 	inEnvironment := func() error {
 		if c, err = a.WithOptions(c, l.env); err != nil {

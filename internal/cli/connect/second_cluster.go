@@ -45,6 +45,7 @@ func (o *SecondCluster) IsGiven() bool {
 // precedence. There is no default broker address.
 func (o *SecondCluster) Config(a *App) (c ops.ClientConfig, err error) {
 	c = ops.DefaultClient()
+	c.AnswerTimeout = a.AnswerTimeout
 	var options []string
 	if o.profile != "" {
 		all, err := a.LoadProfiles()

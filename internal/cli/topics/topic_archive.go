@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 // archiveOutline fetches a summary of the cluster's backup archive. It returns the zero value if the cluster is an
 // older version, is not Holdfast, or denies this user the request.
 func (a *App) archiveOutline(ctx context.Context) archivecall.Summary {
-	ctx, cancel := context.WithTimeout(ctx, ops.TimeoutOverhead)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
 	defer cancel()
 	s, _ := ops.Archive(ctx, a.Conn)
 	return s.Summary
@@ -28,7 +29,7 @@ func (a *App) archiveOutline(ctx context.Context) archivecall.Summary {
 // backupOf describes which offsets of a partition the newest restore point has, and how to restore them. It returns
 // "" if the cluster has no archive or the user may not query it.
 func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32) string {
-	ctx, cancel := context.WithTimeout(ctx, ops.TimeoutOverhead)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
 	defer cancel()
 	if t.IsInternal {
 		return ""

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -14,7 +15,7 @@ import (
 // failback has closed for writes. Both are empty if the cluster is an older version, is not Holdfast, or denies
 // this user the request.
 func (a *App) mirrorLinks(ctx context.Context) (links, closed map[string]string) {
-	ctx, cancel := context.WithTimeout(ctx, ops.TimeoutOverhead)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
 	defer cancel()
 	links, closed = map[string]string{}, map[string]string{}
 	all, _ := ops.Mirrors(ctx, a.Conn, "")

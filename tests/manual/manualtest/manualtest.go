@@ -40,7 +40,7 @@ type Broker struct {
 
 func run(ctx context.Context, streams command.Streams, signals chan os.Signal, args ...string) int {
 	streams.Clock, streams.Interrupts = clock.Real{}, func() <-chan os.Signal { return signals }
-	return cli.Run(ctx, cli.Program{Streams: streams, StartBroker: serve.StartNode}, args)
+	return cli.Run(ctx, cli.Program{Streams: streams, StartBroker: serve.StartNode, AnswerTimeout: 15 * time.Second}, args)
 }
 
 // Run runs a holdfast command against the broker, and returns its output. It fails the test if the command fails.
