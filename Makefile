@@ -1,4 +1,4 @@
-# Each target says what it does; "make" alone prints this list.
+# Each target says what it does. "make" alone lists those with "##".
 SHELL := /bin/bash
 GOTESTFLAGS ?=
 FUZZTIME ?= 10s
@@ -14,9 +14,10 @@ export GOFLAGS := $(filter-out $(AS_RELEASED),$(shell go env GOFLAGS)) $(AS_RELE
 
 # The compiler and the models allocate much: fewer collections save a sixth of the time.
 ROOMY := GOGC=400 GOMEMLIMIT=2GiB
-ROOMIER := GOGC=1600 GOMEMLIMIT=2GiB
-# For some packages; .ci/test has the reasons for these flags.
-TEST := $(ROOMIER) go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
+# No test needs these flags. They save time: some packages mostly wait, "make lint" vets, and no debugger reads the symbols.
+TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1))) -timeout 1h -vet=off -ldflags='-s -w'
+# The folders of "make test". Most test programs of the others link a whole broker, which would double the first run.
+CORE := ./tests/brokers $(patsubst %,./internal/%/...,storage cluster replication coordinator serving security protocol platform config)
 
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure |holdfast/internal/|p' tools/lint/layers.txt)
@@ -32,16 +33,12 @@ FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./int
 GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldentest\.(Text|Lines)' ./internal ./tests ./tools)))
 GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 
-# "make" lists these targets first, in this order.
-EVERYDAY := dev build changed test gen fmt lint check
-
 .DEFAULT_GOAL := help
 .PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules manual lint fuzz check accident rigs prove prove-core prove-suites prove-oldest prove-check bench gen screenshots dist install clean
 
-help: ## this list
-	@list() { awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }'; }; \
-	  echo 'Everyday targets:'; for target in $(EVERYDAY); do grep -h "^$$target:" $(MAKEFILE_LIST); done | list; \
-	  echo; echo 'Other targets:'; grep -hv $(EVERYDAY:%=-e '^%:') $(MAKEFILE_LIST) | list
+help:
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
+	@echo 'The Makefile describes the other targets: rigs, proofs, fuzzing and benchmarks.'
 
 build: ## bin/holdfast, static; for a debugger use go build
 	@GOGC=off GOMEMLIMIT=1500MiB tools/build -ldflags=-w -o bin/holdfast ./cmd/holdfast
@@ -49,34 +46,33 @@ build: ## bin/holdfast, static; for a debugger use go build
 dev: build ## build and start three durable brokers, with nothing to configure; ARGS="--brokers 1" adds flags
 	@exec bin/holdfast dev $(ARGS)
 
-test: ## the broker's unit, model and crash tests, fuzz seeds, and a few tests of whole brokers
-	@$(ROOMIER) .ci/test quick $(PURE)
+test: ## go test -short of the broker's core, with a few tests of whole brokers
+	@$(TEST) -short $(GOTESTFLAGS) $(CORE)
 
-test-slow: ## the tests that .ci/slow lists: whole brokers, commands, the console, worlds and long sweeps
-	@$(ROOMIER) .ci/test slow $(PURE)
+test-all: ## go test ./...
+	@$(TEST) $(GOTESTFLAGS) ./...
 
-test-all: ## test and test-slow; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
-	@$(ROOMIER) .ci/test all $(PURE)
+test-slow: test-all # an older name
 
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
 
-race: ## under the race detector: busy whole brokers, and the packages on the path of a write without their sweeps
-	@$(ROOMY) GOTESTFLAGS='-short -skip $(SWEEPS) $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(WRITE_PATH)
+race: # under the race detector: busy whole brokers, and the packages on the path of a write without their sweeps
+	@$(ROOMY) HOLDFAST_RACE_SUBSET=1 GOTESTFLAGS='-skip $(SWEEPS) $(GOTESTFLAGS)' .ci/race ./tests/brokers/... $(WRITE_PATH)
 
 # What .ci/race would compile first, one large package after the other.
 race-libraries:
 	$(ROOMY) CGO_ENABLED=1 go build -race github.com/twmb/franz-go/pkg/kadm
 
-race-full: ## under the race detector: every package with more than one goroutine, and every test of whole brokers
-	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
+race-full: # under the race detector: every package with more than one goroutine, and every test of whole brokers
+	@$(ROOMY) HOLDFAST_RACE_SUBSET=1 GOTESTFLAGS='$(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
 	@$(ROOMY) GOTESTFLAGS='$(GOTESTFLAGS)' .ci/race ./tests/brokers/...
 
-planted: ## the tests that plant a fault to see that other tests notice it
+planted: # the tests that plant a fault to see that other tests notice it
 	$(TEST) $(GOTESTFLAGS) -tags faults -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $(FAULTY_TESTS) | paste -sd '|'))\$$" \
 	  $(sort $(dir $(FAULTY_TESTS)))
 
-modules: modules-quick ## the modules of their own: the load generator, the maker of releases, the chart and the Compose file
+modules: modules-quick # the modules of their own: the load generator, the maker of releases, the chart and the Compose file
 	cd tools/dist && go vet .
 	cd tests/release/deploy && go vet . && go test $(GOTESTFLAGS) .
 
@@ -86,16 +82,16 @@ modules-quick:
 	cd tools/dist && $(TEST) $(GOTESTFLAGS) .
 	cd tests/release/deploy && go list -test -deps . >/dev/null
 
-vet: ## go vet, with the rigs; make lint also vets the files of other build tags
+vet: # go vet, with the rigs; make lint also vets the files of other build tags
 	$(ROOMY) go vet -tags rig ./...
 
 fmt: ## gofmt everything
 	gofmt -w $$(git ls-files '*.go')
 
-rules: ## the house rules: layers, purity, budgets, links
+rules: # the house rules: layers, purity, budgets, links
 	$(TEST) -count 1 ./tools/lint/...
 
-manual: ## the checks of the manual: its commands parse, its examples are the tested ones, and its generated pages are current
+manual: # the checks of the manual: its commands parse, its examples are the tested ones, and its generated pages are current
 	$(TEST) $(GOTESTFLAGS) ./tests/manual/... ./tests/release/quickstart ./tests/prove ./tools/reference
 
 lint: rules manual ## the house rules, the checks of the manual, those of go vet on all code, and golangci-lint on new code
@@ -107,10 +103,10 @@ gen: ## renew the generated code, the reference pages, the list of packages and 
 	go run ./tools/reference
 	$(TEST) $(GOLDEN_PACKAGES) -run '$(GOLDEN_TESTS)' -update
 
-screenshots: ## the README's pictures of the console and the lab (needs Chromium)
+screenshots: # the README's pictures of the console and the lab (needs Chromium)
 	go test -count 1 -vet=off -tags rig,screenshots -run '^TestScreenshot' ./tests/harness/browser
 
-fuzz: ## every fuzz target for FUZZTIME (default 10s)
+fuzz: # every fuzz target for FUZZTIME (default 10s)
 	@set -e; for pkg in $$(go list ./...); do \
 	  for target in $$(go test -list '^Fuzz' $$pkg | grep '^Fuzz' || true); do \
 	    echo "== $$pkg $$target"; go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$pkg; \
@@ -119,37 +115,37 @@ fuzz: ## every fuzz target for FUZZTIME (default 10s)
 check: ## what CI runs; ".ci/run lint", test, race or rigs runs one stage
 	./.ci/run
 
-accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
+accident: # the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
 	@go test -count 1 -vet=off -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
-rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
+rigs: build # what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
 	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: ## the promises of proof.md, in about 30 minutes on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
+prove: # the promises of proof.md, in about 30 minutes on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
 	go run ./tests/prove $(PROVEFLAGS)
 
 # An older name of prove.
 prove-core:
 	go run ./tests/prove -core $(PROVEFLAGS)
 
-prove-suites: ## every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, nginx, promtool, micromamba)
+prove-suites: # every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, nginx, promtool, micromamba)
 	go run ./tests/prove -suites $(PROVEFLAGS)
 
-prove-oldest: ## half an hour of new worlds, fuzzing and the suites that ran longest ago; PROVEFLAGS='-within 10m' (needs what prove-suites needs)
+prove-oldest: # half an hour of new worlds, fuzzing and the suites that ran longest ago; PROVEFLAGS='-within 10m' (needs what prove-suites needs)
 	go run ./tests/prove -oldest $(PROVEFLAGS)
 
-prove-check: ## whether the saved results allow a release: every promise has passed on this product code, and no suite has failed
+prove-check: # whether the saved results allow a release: every promise has passed on this product code, and no suite has failed
 	@go run ./tests/prove -check
 
-bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (hours on a quiet machine; needs root)
+bench: # against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (hours on a quiet machine; needs root)
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
-dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less
+dist: ## a reproducible release in dist/; PLATFORMS=linux/amd64 builds one platform
 	cd tools/dist && $(ROOMY) GOFLAGS="-buildvcs=false $(AS_RELEASED)" go run . -out ../../dist -platforms "$(PLATFORMS)"
 
 install: build ## bin/holdfast to PREFIX/bin (/usr/local/bin)
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"
 	install -m 755 bin/holdfast "$(DESTDIR)$(PREFIX)/bin/holdfast"
 
-clean: ## remove what build and dist made
+clean: # remove what build and dist made
 	rm -rf bin dist

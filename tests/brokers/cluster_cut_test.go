@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/brokertest"
 )
 
 // others are the machines of every broker but one.
@@ -25,6 +27,7 @@ func (f *flock) others(but *box) (hosts []string) {
 // itself; others lead after a session, and when the cut heals it follows and drops
 // what nobody was promised.
 func TestCluster_LeaderCutOff(t *testing.T) {
+	brokertest.KeepInShort(t)
 	for name, cut := range map[string]func(f *flock, b *box, cut bool){
 		"both ways": func(f *flock, b *box, cut bool) { f.world.Network.Partition([]string{b.host}, f.others(b), cut) },
 		"nothing reaches it": func(f *flock, b *box, cut bool) {
@@ -107,6 +110,7 @@ func TestCluster_FollowerCutOff(t *testing.T) {
 // TestCluster_TwoOfThreeDie: with one broker left nothing is acknowledged; when one
 // comes back, writing goes on, and nothing is lost.
 func TestCluster_TwoOfThreeDie(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 9, 3)
 		f.startAll()

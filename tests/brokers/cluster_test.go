@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
+	"holdfast/tests/harness/brokertest"
 	harness "holdfast/tests/harness/flock"
 	"holdfast/tests/harness/sizetest"
 )
@@ -121,6 +122,7 @@ func (b *box) end(next *env.Test) {
 // is written to with acks=all, its leader is killed, writing goes on, and everything
 // that was acknowledged is read, once.
 func TestCluster_LeaderDies(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 1, 3)
 		began := time.Now()
@@ -179,6 +181,7 @@ func TestCluster_ReturnsAfterAKill(t *testing.T) {
 // records are written. No write fails or waits long, and leaders are back where they
 // were preferred.
 func TestCluster_RollingRestart(t *testing.T) {
+	brokertest.KeepInShort(t)
 	busyBubble(t, func(t *testing.T) {
 		f := newFlock(t, 3, 3)
 		f.startAll()
@@ -244,6 +247,7 @@ func TestCluster_RollingRestart(t *testing.T) {
 // TestCluster_PowerCutOfAll: all three lose power in one moment, and everything that
 // was acknowledged is there when they are back.
 func TestCluster_PowerCutOfAll(t *testing.T) {
+	brokertest.KeepInShort(t)
 	for seed := range sizetest.Pick[uint64](2, 5) {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, 100+seed, 3)
@@ -268,6 +272,7 @@ func TestCluster_PowerCutOfAll(t *testing.T) {
 // TestCluster_WipedBrokerComesBack: a broker whose directory is gone joins the
 // cluster that it was of, gets its vote back, and fetches everything.
 func TestCluster_WipedBrokerComesBack(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		f := newFlock(t, 4, 3)
 		f.startAll()

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -199,6 +200,7 @@ func (p crashPlan) cycle(r *rig, c *kgo.Client, h *history, dice *rand.Rand) err
 // moments, under load of an idempotent producer: every acknowledged record is
 // there, once, in order.
 func TestNode_AcknowledgedRecordsOutliveCrashes(t *testing.T) {
+	brokertest.KeepInShort(t)
 	for seed := range sizetest.Pick[uint64](8, 120) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			busyBubble(t, func(t *testing.T) {

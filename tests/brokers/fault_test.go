@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -24,6 +25,7 @@ func (r *rig) once() *kgo.Client {
 // acknowledged any more, in any topic; reads go on; a restart recovers what was
 // acknowledged.
 func TestNode_FailedSyncEndsAcknowledgements(t *testing.T) {
+	brokertest.KeepInShort(t)
 	for _, mode := range []string{"journal", "segment"} {
 		t.Run(mode, func(t *testing.T) {
 			bubble(t, func(t *testing.T) {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/brokertest"
 )
 
 // member makes a client that is a member of group "g" and reads topic "t".
@@ -39,6 +41,7 @@ func (r *rig) committed(partition int32) int64 {
 // TestNode_AGroupConsumesAndCommits walks a group through what it does in a day:
 // join, commit, power cut, a second member, goodbye.
 func TestNode_AGroupConsumesAndCommits(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.slowDisk(1)

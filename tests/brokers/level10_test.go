@@ -22,6 +22,7 @@ import (
 // group. The open transaction must be able to commit its record and its offset. testdata/level10/make.sh created
 // the directory.
 func TestLevel10_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 1, 1)
 		disk := f.Brokers[0].Env.Disk

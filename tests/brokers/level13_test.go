@@ -9,6 +9,7 @@ import (
 // A data directory of feature level 13 must open with its records and with a second broker marked as demoted.
 // testdata/level13/make.sh created the directory.
 func TestLevel13_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 4913, Directory: "level13"})
 		c := f.Client()

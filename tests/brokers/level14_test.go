@@ -10,6 +10,7 @@ import (
 // A data directory of feature level 14 must open with its records and a truncated log tail that was set aside.
 // testdata/level14/make.sh created the directory.
 func TestLevel14_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 5014, AdminListeners: true})
 		b := f.Brokers[0]

@@ -10,6 +10,7 @@ import (
 // A data directory of feature level 15 must open with a topic that lists a group in retention.groups, and with the
 // offsets that another group has missed. testdata/level15/make.sh created the directory.
 func TestLevel15_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 5015, Directory: "level15"})
 		c := f.Client()

@@ -11,6 +11,7 @@ import (
 // A data directory of feature level 16 must open with a standby link, a copied group offset, and a mirror that was
 // promoted by force. testdata/level16/make.sh created the directory.
 func TestLevel16_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		s := fixture.NewSites(t, 1, 1)
 		brokertest.Unpack(t, s.Target.Brokers[0].Env.Disk, "testdata/level16/level16.tar.gz")

@@ -13,6 +13,7 @@ import (
 // A data directory of feature level 17 must open with its restore points and its finished restore, and must
 // continue its archive.
 func TestLevel17_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level17"), 1)
 		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level17/level17.tar.gz")

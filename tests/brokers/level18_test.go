@@ -12,6 +12,7 @@ import (
 // A data directory of feature level 18 must open with its share group, whose share-partition resumes where it
 // stopped. testdata/level18/make.sh created the directory.
 func TestLevel18_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
 		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level18/level18.tar.gz")

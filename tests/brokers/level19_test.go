@@ -12,6 +12,7 @@ import (
 // A data directory of feature level 19 must open with a rewound committed offset, a group's gap of reused offsets,
 // and an offset in a topic that the group no longer subscribes to. testdata/level19/make.sh created the directory.
 func TestLevel19_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1, "offsets.retention.minutes", "120", "offsets.retention.check.interval.ms", "60000")
 		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level19/level19.tar.gz")

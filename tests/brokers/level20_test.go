@@ -11,6 +11,7 @@ import (
 // A data directory of feature level 20 must open with the verification results of its restore points, and must
 // continue its archive.
 func TestLevel20_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level20"), 1)
 		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level20/level20.tar.gz")

@@ -13,6 +13,7 @@ import (
 // A data directory of feature level 21 must open with its mirror link's recorded losses, omitted topics and
 // failed-back topics.
 func TestLevel21_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		s := fixture.NewSites(t, 1, 1)
 		brokertest.Unpack(t, s.Target.Brokers[0].Env.Disk, "testdata/level21/level21.tar.gz")

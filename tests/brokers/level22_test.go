@@ -13,6 +13,7 @@ import (
 // A data directory of feature level 22 must open with a share group record that waits for a delayed redelivery, and
 // must remember which dead letter was resent.
 func TestLevel22_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
 		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level22/level22.tar.gz")

@@ -13,6 +13,7 @@ import (
 )
 
 func TestLevel23_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 2, Directory: "level23"})
 		c := f.Client()

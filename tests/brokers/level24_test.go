@@ -14,6 +14,7 @@ import (
 // Besides opening a data directory of feature level 24, this checks that the schema fingerprints of all formats are
 // unchanged.
 func TestLevel24_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.WithRegistry(brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 2}))
 		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level24/level24.tar.gz")

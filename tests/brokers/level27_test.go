@@ -11,6 +11,7 @@ import (
 
 // A data directory of feature level 27 must open with its evicted records and its log start, and must go on evicting.
 func TestLevel27_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level27"), 1)
 		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level27/level27.tar.gz")

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
 )
 
 // level3 is a data directory from before metadata feature level 4. make.sh beside it
@@ -20,6 +21,7 @@ const level3 = "testdata/level3/level3.tar.gz"
 // in page-cache mode and one that was deleted and made again. It takes more records, also
 // in a topic that is made again now, and opens again after a stop and after a power cut.
 func TestLevel3_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		unpackKept(t, r.ground.Disk, level3)

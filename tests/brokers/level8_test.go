@@ -14,6 +14,7 @@ import (
 // A data directory of feature level 8 must open with its records and its ledger, and compaction must continue. The
 // make.sh in its testdata directory shows how it was created.
 func TestCompacted_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		r := brokertest.NewStandalone(t, 1)
 		brokertest.Unpack(t, r.Env.Disk, "testdata/compacted/compacted.tar.gz")

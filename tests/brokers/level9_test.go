@@ -14,6 +14,7 @@ import (
 // A data directory of feature level 9 must open with its records, its loss ledger, and the default retention from
 // the original broker's config file. testdata/level9/make.sh created the directory.
 func TestLevel9_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	want := []string{
 		"1 topic-deleted scratch by User:ANONYMOUS: ",
 		"2 policy-shortened burnt by User:ANONYMOUS: retention.bytes from -1 to 1000000",

@@ -9,12 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/sizetest"
 )
 
 // TestNode_ServesARealClient walks through what a client does, across a restart
 // in order.
 func TestNode_ServesARealClient(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		r.slowDisk(1)

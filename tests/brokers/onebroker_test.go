@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/brokertest"
 )
 
 // oneBroker is the data directory of a broker from the time when there was only one.
@@ -102,6 +103,7 @@ func firstDifference(a, b []string) int {
 // TestOneBroker_Opens: the directory of the one-broker version opens with everything
 // that is in it, takes more records, and opens again, after a stop and after a power cut.
 func TestOneBroker_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, 1)
 		unpackKept(t, r.ground.Disk, oneBroker)

@@ -11,6 +11,7 @@ import (
 
 // The data directory and the store of each release must open with all that testdata/releases/make.sh put into them.
 func TestRelease_Opens(t *testing.T) {
+	brokertest.KeepInShort(t)
 	for _, release := range []struct {
 		version string
 		level   int

@@ -15,6 +15,7 @@ import (
 // read_committed consumers must get only the committed records of both topics, and must stop at an open
 // transaction.
 func TestTransactions_CommitAndAbort(t *testing.T) {
+	brokertest.KeepInShort(t)
 	fixture.InBothVersions(t, func(t *testing.T, version int) {
 		f := fixture.StartTxnCluster(t, version)
 		p := f.Producer("shop")

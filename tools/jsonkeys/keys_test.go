@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"holdfast/tests/harness/goldentest"
+	"holdfast/tests/harness/sizetest"
 )
 
 const goldenFile = "testdata/objects.txt"
@@ -36,6 +37,7 @@ func scan(t *testing.T, dir string) (objects map[string]token.Position, untagged
 }
 
 func TestJSONKeys_AreTaggedAndUnchanged(t *testing.T) {
+	sizetest.Slow(t)
 	objects, untagged := scan(t, "../../cmd/holdfast")
 	for place, name := range untagged {
 		t.Errorf("%s: the field %s has no JSON key in its tag, so a rename would change the key: add `json:%q`", place, name, name)

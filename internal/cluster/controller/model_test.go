@@ -396,6 +396,7 @@ var modelMutants = map[string]decider{
 }
 
 func TestModel_MutantsAreRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	for name, mutant := range modelMutants {
 		began := time.Now()
 		steps, err := runModel(t, mutant, modelDepth)

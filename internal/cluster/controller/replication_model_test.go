@@ -723,6 +723,7 @@ var headStarts = map[string][]string{
 }
 
 func TestReplicationModel_MutantsAreRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	for _, m := range replicaMutants {
 		w := replicaWorlds(t, m.decide)[m.world]
 		w.mutant = true

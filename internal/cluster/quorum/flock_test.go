@@ -155,6 +155,7 @@ func runFlock(t *testing.T, seed uint64, mutant string) (c *cluster, err error) 
 }
 
 func TestFlock_MutantsAreCaught(t *testing.T) {
+	sizetest.Slow(t)
 	const seeds = 200
 	// From the seed on that has caught each mutant last, because that is fast.
 	for mutant, first := range map[string]uint64{mutantUncommitted: 9, mutantWiped: 0, mutantReplaced: 98} {

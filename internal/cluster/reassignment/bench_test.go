@@ -153,7 +153,7 @@ func TestMake_ALargeClusterWithTraffic(t *testing.T) {
 
 func timedPlan(t *testing.T, name string, in reassignment.Input) (plan *reassignment.Plan) {
 	work := sizetest.CPUTime(t, func() { plan = reassignment.Make(in) })
-	if t.Logf("%s: %d moves in %s", name, len(plan.Moves), work); sizetest.Full() && !testing.Short() && work > 2*time.Second {
+	if t.Logf("%s: %d moves in %s", name, len(plan.Moves), work); sizetest.Full() && !sizetest.RaceSubset() && work > 2*time.Second {
 		t.Errorf("%s takes %s", name, work)
 	}
 	return plan

@@ -252,6 +252,7 @@ var mutants = map[string]mutant{
 }
 
 func TestProperty_MutantsAreRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	sizetest.SkipSweep(t)
 	for name, m := range mutants {
 		life := (*cluster).storm

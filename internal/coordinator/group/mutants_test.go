@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 // mutants are machines with one rule broken.
@@ -190,6 +191,7 @@ func unwritten(m *Machine, e Effects) Effects {
 }
 
 func TestMachine_MutantsAreRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	for name, mutate := range mutants {
 		d := honest()
 		mutate(&d)

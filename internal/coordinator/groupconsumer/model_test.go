@@ -335,6 +335,7 @@ func ownersDuringReplay(p *Replay, r effect.Record) error {
 }
 
 func TestModel_RefutesMutants(t *testing.T) {
+	sizetest.Slow(t)
 	sizetest.SkipSweep(t)
 	defer func() { planted = 0 }()
 	for _, mutant := range []struct {

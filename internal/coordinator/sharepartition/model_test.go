@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 // mutant names a rule that the model deliberately breaks in the code around the share-partition.
@@ -520,6 +521,7 @@ func TestModel_EveryJobIsAccountedFor(t *testing.T) {
 }
 
 func TestModel_MutantsAreCaught(t *testing.T) {
+	sizetest.Slow(t)
 	for _, broken := range []mutant{anyToken, anyNumber, anyEpoch, noJoinCheck, noCut, stateFirst, earlyConfirm, earlyAnswer,
 		anyClock, noPauses, anyCrash, suspectMixes, lastArrival} {
 		err := explore(broken, histories)

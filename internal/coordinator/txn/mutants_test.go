@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/tests/harness/sizetest"
 )
 
 // mutant is a set of hooks that break one coordinator rule in the model. The zero value breaks none.
@@ -125,6 +126,7 @@ var mutants = map[string]mutant{
 }
 
 func TestModel_RefutesMutants(t *testing.T) {
+	sizetest.Slow(t)
 	for name, broken := range mutants {
 		var found violation
 		seed := uint64(0)

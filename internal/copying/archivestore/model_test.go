@@ -79,6 +79,7 @@ func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
 
 // The model must catch every mutant. Each search starts at the seed that last caught the mutant.
 func TestModel_RefutesMutants(t *testing.T) {
+	sizetest.Slow(t)
 	for _, x := range []struct {
 		mutant
 		shows string

@@ -5,6 +5,6 @@
 // It is not for operating errors (a full disk, a closed connection) nor for
 // corruption found on disk: those are returned. It is pure.
 //
-// Expensive runs under the race detector and in programs that are linked with
-// -X holdfast/internal/platform/invariant.expensive=on, and nowhere else.
+// Expensive runs under the race detector and in tests that set
+// ExpensiveEnabled, and nowhere else.
 package invariant

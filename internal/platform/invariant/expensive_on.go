@@ -2,5 +2,4 @@
 
 package invariant
 
-// ExpensiveEnabled tells whether Expensive runs its checks.
-const ExpensiveEnabled = true
+const hasRaceDetector = true

@@ -2,6 +2,9 @@ package invariant
 
 import "fmt"
 
+// ExpensiveEnabled tells whether Expensive runs its checks. A package's tests may set it in an init function.
+var ExpensiveEnabled = hasRaceDetector
+
 // Check panics with the message when ok is false.
 func Check(ok bool, format string, args ...any) {
 	if !ok {

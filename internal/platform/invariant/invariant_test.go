@@ -25,23 +25,35 @@ func TestCheck_PanicsWithItsMessageAndOnlyWhenItFails(t *testing.T) {
 	}
 }
 
-func TestSpoil_OverwritesOnlyWhereItIsEnabled(t *testing.T) {
-	freed := []byte("record")
-	invariant.Spoil(freed)
-	if spoiled := string(freed) == "\xdd\xdd\xdd\xdd\xdd\xdd"; spoiled != invariant.ExpensiveEnabled {
-		t.Errorf("%q, enabled %v", freed, invariant.ExpensiveEnabled)
+// offAndOn calls test without the expensive assertions, and then with them.
+func offAndOn(test func()) {
+	defer func(was bool) { invariant.ExpensiveEnabled = was }(invariant.ExpensiveEnabled)
+	for _, invariant.ExpensiveEnabled = range []bool{false, true} {
+		test()
 	}
 }
 
-func TestExpensive_RunsOnlyWhereItIsEnabled(t *testing.T) {
-	ran := false
-	got := panicOf(func() {
-		invariant.Expensive(func() error { ran = true; return errors.New("broken") })
+func TestSpoil_OverwritesOnlyWhereItIsEnabled(t *testing.T) {
+	offAndOn(func() {
+		freed := []byte("record")
+		invariant.Spoil(freed)
+		if spoiled := string(freed) == "\xdd\xdd\xdd\xdd\xdd\xdd"; spoiled != invariant.ExpensiveEnabled {
+			t.Errorf("%q, enabled %v", freed, invariant.ExpensiveEnabled)
+		}
 	})
-	if ran != invariant.ExpensiveEnabled || (got != nil) != invariant.ExpensiveEnabled {
-		t.Errorf("ran %v, panic %v, enabled %v", ran, got, invariant.ExpensiveEnabled)
-	}
-	if got := panicOf(func() { invariant.Expensive(func() error { return nil }) }); got != nil {
-		t.Errorf("panic %v", got)
-	}
+}
+
+func TestExpensive_RunsOnlyWhereItIsEnabled(t *testing.T) {
+	offAndOn(func() {
+		ran := false
+		got := panicOf(func() {
+			invariant.Expensive(func() error { ran = true; return errors.New("broken") })
+		})
+		if ran != invariant.ExpensiveEnabled || (got != nil) != invariant.ExpensiveEnabled {
+			t.Errorf("ran %v, panic %v, enabled %v", ran, got, invariant.ExpensiveEnabled)
+		}
+		if got := panicOf(func() { invariant.Expensive(func() error { return nil }) }); got != nil {
+			t.Errorf("panic %v", got)
+		}
+	})
 }

@@ -123,6 +123,7 @@ func repeat(n int, text string) string {
 
 // Each large schema is compared with itself, with TYPE replaced by a wider type in the reader than in the writer.
 func TestLargeSchemasAreBounded(t *testing.T) {
+	sizetest.Slow(t)
 	sizetest.SkipSweep(t)
 	chain := func(n int, link string) string {
 		link = strings.ReplaceAll(link, "NEXT", `{"$ref":"#/$defs/+"}`)

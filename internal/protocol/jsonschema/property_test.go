@@ -173,6 +173,7 @@ func (g *generator) compile(t *rapid.T, top, definition object) judged {
 }
 
 func TestCompatibleReaderAcceptsWhatWriterAllows(t *testing.T) {
+	sizetest.Slow(t)
 	sizetest.SkipSweep(t)
 	var pairs, compatible, valid int
 	check := func(t *rapid.T, g *generator, reader, writer judged) {

@@ -53,7 +53,7 @@ func decodeTagBombs(t *testing.T) {
 // hundreds of megabytes, stays within the declared factor for every decoder.
 func TestZeroes(t *testing.T) {
 	body := make([]byte, 10<<20)
-	if testing.Short() {
+	if sizetest.RaceSubset() {
 		body = body[:1<<20]
 	}
 	named := []struct {

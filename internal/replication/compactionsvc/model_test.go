@@ -108,6 +108,7 @@ func TestModel(t *testing.T) {
 
 // The model test must fail whenever one of the compaction rules is disabled.
 func TestModel_Mutants(t *testing.T) {
+	sizetest.Slow(t)
 	for name, m := range map[string]struct {
 		compactionsvc.Faults
 		found string

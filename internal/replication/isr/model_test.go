@@ -86,8 +86,8 @@ var statesMax = sizetest.Pick(6_000, 60_000)
 func statesLimit(t *testing.T) int {
 	text := os.Getenv("HOLDFAST_MODEL_STATES")
 	switch {
-	case text == "" && testing.Short():
-		return statesMax / 10 // -short is for the race detector, which finds nothing in pure code
+	case text == "" && sizetest.RaceSubset():
+		return statesMax / 10 // the race detector finds nothing in pure code
 	case text == "":
 		return statesMax
 	}
@@ -380,6 +380,7 @@ var headStarts = map[string]headStart{
 }
 
 func TestModel_MutantsAreRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	for _, m := range mutants {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 var (
@@ -135,6 +136,7 @@ func TestBook_Traces(t *testing.T) {
 // records that were rejected and never stored must be reported as dropped. Each mutant withholds information from
 // the trackers, and must be detected.
 func TestBook_Model(t *testing.T) {
+	sizetest.Slow(t)
 	const steps, choices = 4, 10
 	for _, mutant := range []string{"", "leaders are not asked", "nothing is stored", "books are not merged"} {
 		var wrong string

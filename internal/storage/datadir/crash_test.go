@@ -254,7 +254,7 @@ func crashEverywhere(m mutant, together int, mode vfs.Preallocation, first, stri
 
 // strideOr is the distance between two operations at which a workload is crashed, given that of the full size.
 func strideOr(full int) int {
-	if testing.Short() {
+	if sizetest.RaceSubset() {
 		return 41
 	}
 	return sizetest.Pick(7, full)

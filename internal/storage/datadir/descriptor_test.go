@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // descriptorLife rolls segments, syncs them straight and through the journal, and
@@ -42,6 +43,7 @@ func descriptorLife(f *fixture, fault vfs.Fault) (opened bool) {
 // disk is done when there are descriptors again, a crash takes nothing, and the
 // want of one is counted.
 func TestNoDescriptor_NeverStopsTheDirectory(t *testing.T) {
+	sizetest.Slow(t)
 	met := 0
 	for after := 0; ; after++ {
 		last := false

@@ -7,10 +7,12 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 // Neither appends nor preallocated blocks may use up the disk reserve, even if many logs preallocate at once.
 func TestFullDiskLeavesRoomForCompaction(t *testing.T) {
+	sizetest.Slow(t)
 	for _, c := range []struct{ logs, mib int }{{1, 48}, {1, 80}, {100, 64}, {100, 96}} {
 		ground := env.NewTest(1)
 		ground.Disk.SetCapacity(int64(c.mib) << 20)

@@ -464,6 +464,7 @@ func (m mutant) refute() (int, []string) {
 
 // TestModel_EveryMutantIsRefuted: a model that refutes nothing proves nothing.
 func TestModel_EveryMutantIsRefuted(t *testing.T) {
+	sizetest.Slow(t)
 	for _, m := range []mutant{
 		{"apply before the append", broker{check: decide, applyFirst: true}, "gap"},
 		{"remember one batch", broker{check: rememberOnly(1)}, "false refusal"},

@@ -23,7 +23,7 @@ import (
 var requestPlan string
 
 func TestMain(m *testing.M) {
-	m.Run()
+	brokertest.Main(m)
 	// Package coverage can clear and write a test's counters only after a first run has ended, so the tests run
 	// twice.
 	if requestPlan = os.Getenv("HOLDFAST_ASKED"); requestPlan != "" {

@@ -9,19 +9,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/platform/invariant"
+	"holdfast/tests/harness/sizetest"
 )
 
-// Bubble runs a test in a synctest bubble, whose clock is simulated. It skips the test under -short.
+// Bubble runs a test in a synctest bubble, whose clock is simulated. It skips the test in `make race`, and under -short
+// unless the test has called KeepInShort.
 func Bubble(t *testing.T, test func(*testing.T)) {
-	if testing.Short() {
-		t.Skip("-short is for the race detector, and runs only the tests with a busyBubble")
+	if sizetest.RaceSubset() {
+		t.Skip("HOLDFAST_RACE_SUBSET runs only the tests with a BusyBubble")
 	}
 	BusyBubble(t, test)
 }
 
-// BusyBubble is like Bubble, but also runs under -short. It is for highly concurrent tests, because the race detector
-// makes a test ten times as slow and finds little in the others.
-func BusyBubble(t *testing.T, test func(*testing.T)) { synctest.Test(t, test) }
+// BusyBubble is like Bubble, but also runs in `make race`. It is for highly concurrent tests, because the race detector
+// finds little in the others.
+func BusyBubble(t *testing.T, test func(*testing.T)) {
+	skipInShort(t)
+	synctest.Test(t, test)
+}
 
 // Settle returns once the brokers have finished all work that takes no simulated time, because synctest's clock
 // advances only when every goroutine is blocked. All brokers then have the same metadata, unless a network link is
@@ -43,7 +48,7 @@ func (SettleHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, _ kgo.BrokerE2E) 
 	}
 }
 
-// SkipWithInvariants skips a test that changes large metadata often, if the build has the tag "invariants".
+// SkipWithInvariants skips a test that changes large metadata often, if the expensive assertions are on.
 func SkipWithInvariants(t *testing.T) {
 	if invariant.ExpensiveEnabled {
 		t.Skip("this build checks all metadata at each change, which is not linear")

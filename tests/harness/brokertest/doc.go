@@ -29,4 +29,5 @@
 //	reports.go                status, health checks and metrics
 //	disk.go, recovery.go      disk faults and forced recoveries
 //	testdata.go               data directories of earlier releases
+//	process.go                TestMain, and which tests run under -short
 package brokertest

@@ -60,8 +60,10 @@ type Loopback struct {
 }
 
 // StartLoopback starts a cluster, which is stopped when the test ends.
+// It skips the test under -short.
 func StartLoopback(t testing.TB, o LoopbackOptions) *Loopback {
 	t.Helper()
+	skipInShort(t)
 	c := &Loopback{T: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
 	c.disks = make([]disk, len(c.nodes))
 	c.networks = make([]network, len(c.nodes))

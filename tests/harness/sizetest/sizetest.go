@@ -38,12 +38,16 @@ func CPUTime(t testing.TB, f func()) time.Duration {
 	return used() - before
 }
 
-// SkipSweep skips a test under -short, which is the mode for the race detector. Use it in tests that repeat other
-// tests with many seeds, flipped bits or mutants, because such repetitions reveal no new races.
+// RaceSubset reports whether tests should leave out the work that reveals no new data races. `make race` asks for that
+// with HOLDFAST_RACE_SUBSET=1, because the race detector makes a test ten times as slow.
+func RaceSubset() bool { return os.Getenv("HOLDFAST_RACE_SUBSET") == "1" }
+
+// SkipSweep leaves a test out of the RaceSubset. Use it in tests that repeat other tests with many seeds, flipped bits
+// or mutants.
 func SkipSweep(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("a sweep: runs without -short")
+	if RaceSubset() {
+		t.Skip("a sweep: it runs without HOLDFAST_RACE_SUBSET")
 	}
 }
 

@@ -3,6 +3,8 @@ package tiering
 import (
 	"strings"
 	"testing"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // mutant names a rule that the model breaks on purpose.
@@ -100,6 +102,7 @@ func TestModel_KeepsEveryRecord(t *testing.T) {
 }
 
 func TestModel_RefutesMutants(t *testing.T) {
+	sizetest.Slow(t)
 	for _, test := range scenarios {
 		for broken, demand := range test.refutes {
 			t.Run(string(broken), func(t *testing.T) {

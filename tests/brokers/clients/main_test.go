@@ -1,0 +1,9 @@
+package clients_test
+
+import (
+	"testing"
+
+	"holdfast/tests/harness/brokertest"
+)
+
+func TestMain(m *testing.M) { brokertest.Main(m) }
