@@ -3,12 +3,14 @@
 package compat_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -51,26 +53,67 @@ type bench struct {
 	program program
 	version string
 	broker  broker
+	caveat  string // caveat is shown with each feature that passes.
 }
 
 // feature runs f as a subtest and reports how it went.
 func (b bench) feature(t *testing.T, name string, f func(t *testing.T) error) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		err := f(t)
-		var lacks unsupported
-		switch {
-		case err == nil && !t.Failed():
-			report(t, b.client.name, b.version, name, "passed", "")
-		case errors.As(err, &lacks):
-			report(t, b.client.name, b.version, name, "unsupported", lacks.Error())
-		case err == nil:
-			report(t, b.client.name, b.version, name, "failed", "see the test's output")
-		default:
-			report(t, b.client.name, b.version, name, "failed", err.Error())
+		var err error
+		defer func() { // A test that calls t.Fatal or t.Skip is reported too.
+			verdict, why := verdictOf(err, t.Failed(), t.Skipped())
+			report(t, b.client.name, b.version, name, verdict, cmp.Or(why, b.caveat))
+		}()
+		if err = f(t); err != nil && !isOnlyUnsupported(err) {
 			t.Error(err)
 		}
 	})
+}
+
+// verdictOf returns the verdict about a feature whose test has returned err, and the reason unless it has passed.
+func verdictOf(err error, hasFailed, isSkipped bool) (verdict, why string) {
+	switch lacks, _ := errors.AsType[unsupported](err); {
+	case err != nil && !isOnlyUnsupported(err):
+		return "failed", err.Error()
+	case hasFailed:
+		return "failed", "see the test's output"
+	case isSkipped:
+		return "not run", "see the test's output"
+	case err != nil:
+		return "unsupported", lacks.Error()
+	}
+	return "passed", ""
+}
+
+// isOnlyUnsupported reports whether err is an `unsupported` that was not joined with another kind of error.
+func isOnlyUnsupported(err error) bool {
+	switch e := err.(type) {
+	case unsupported:
+		return true
+	case interface{ Unwrap() []error }:
+		return !slices.ContainsFunc(e.Unwrap(), func(err error) bool { return !isOnlyUnsupported(err) })
+	}
+	return err != nil && isOnlyUnsupported(errors.Unwrap(err))
+}
+
+func TestAMissingFeatureExcusesNoFailure(t *testing.T) {
+	lacks := fmt.Errorf("join: %w", unsupported("no groups"))
+	for _, c := range []struct {
+		err       error
+		hasFailed bool
+		want      string
+	}{
+		{nil, false, "passed"},
+		{nil, true, "failed"},
+		{errors.Join(lacks, lacks), false, "unsupported"},
+		{lacks, true, "failed"},
+		{errors.Join(lacks, errors.New("a wrong record")), false, "failed"},
+	} {
+		if got, _ := verdictOf(c.err, c.hasFailed, false); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
 }
 
 // TestClients runs the same scenarios with every client.

@@ -79,12 +79,8 @@ func TestExactlyOnce(t *testing.T) {
 			t.Run(a.name, func(t *testing.T) {
 				t.Parallel()
 				p := install(t, a.client)
-				b := bench{client: a.client, version: pinned(filepath.Join(p.dir, a.deps[0]), a.pin)}
-				const feature = "transactions copy exactly once"
-				b.feature(t, feature, func(t *testing.T) error { return a.copies(t, p) })
-				if a.caveat != "" && !t.Failed() {
-					report(t, a.name, b.version, feature, "passed", a.caveat)
-				}
+				b := bench{client: a.client, version: pinned(filepath.Join(p.dir, a.deps[0]), a.pin), caveat: a.caveat}
+				b.feature(t, "transactions copy exactly once", func(t *testing.T) error { return a.copies(t, p) })
 			})
 		}
 	}

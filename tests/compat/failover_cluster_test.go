@@ -147,8 +147,11 @@ func (c *failoverCluster) killVictim() {
 func (c *failoverCluster) restartInTurn() {
 	for _, n := range c.Nodes {
 		n.Process().Signal(syscall.SIGTERM)
-		_, err := n.Process().WaitExit(failoverTimeout) // Kafka's status after a clean stop is not 0.
+		status, err := n.Process().WaitExit(failoverTimeout)
 		c.must(err)
+		if isHoldfast := c.operator != nil; isHoldfast && status != 0 { // Kafka's status after a clean stop is not 0.
+			c.t.Errorf("broker %d has stopped with status %d:\n%s", n.ID, status, n.Process().Tail(2000))
+		}
 		c.rejoin(n)
 	}
 }

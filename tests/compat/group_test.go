@@ -61,7 +61,7 @@ func hasGroups(t *testing.T, addr string) bool {
 // commit after a restart.
 func (b bench) group(t *testing.T) {
 	if !hasGroups(t, b.broker.addr) {
-		report(t, b.client.name, b.version, "group", "not run", "the broker has no groups")
+		b.feature(t, "group", func(*testing.T) error { return errors.New("a broker does not list JoinGroup in ApiVersions") })
 		return
 	}
 	c := &crew{t: t, bench: b, topic: b.topic(t, groupPartitions), group: topicName("group"), seen: map[string]int{}}

@@ -48,7 +48,7 @@ func TestKgoSuite(t *testing.T) {
 	build.Dir = pkg
 	if out, err := build.CombinedOutput(); err != nil {
 		report(t, name, version, "suite", "not run", string(out))
-		t.Skipf("NOT SHOWN: the suite does not build: %v\n%s", err, out)
+		t.Fatalf("the suite does not build: %v\n%s", err, out)
 	}
 	suite := kgoSuite{name: name, version: version, dir: dir, login: startLogin(t), pattern: os.Getenv("HOLDFAST_COMPAT_KGO"), count: 1}
 	suite.run(t, start(t, manyAttempts), "franz-go's own kgo tests"+onBrokers(), 0)

@@ -86,6 +86,9 @@ func TestToolsOfTransactionsAndGroups(t *testing.T) {
 			if !regexp.MustCompile(fill(op.want)).MatchString(strings.ReplaceAll(out, "\n\n", "\n")) {
 				return fmt.Errorf("no %s in %s", fill(op.want), out)
 			}
+			if strings.Contains(out, toolFailed) && !strings.Contains(op.want, "Exception") {
+				return fmt.Errorf("the tool has failed: %s", out)
+			}
 			if op.then != nil {
 				return op.then(o)
 			}

@@ -163,7 +163,7 @@ type program struct {
 }
 
 // install copies the client into the user's cache directory and fetches what it
-// needs there. A machine without the toolchain or the registry skips the test,
+// needs there. Without the toolchain or the registry it calls rig.Missing,
 // and the table says why.
 func install(t *testing.T, c client) program {
 	t.Helper()
@@ -173,9 +173,7 @@ func install(t *testing.T, c client) program {
 	}
 	if err != nil {
 		report(t, c.name, "", "everything", "not run", err.Error())
-		fmt.Printf("NOT SHOWN %s: %v\n", t.Name(), err)
-		rig.Record(t, rig.Result{NotShown: err.Error()})
-		t.Skip("NOT SHOWN: " + err.Error())
+		rig.Missing(t, "clients", c.name+": "+err.Error())
 	}
 	return p
 }

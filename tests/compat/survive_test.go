@@ -4,6 +4,7 @@ package compat_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"testing"
@@ -16,7 +17,14 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// TestSurvive lets every client write with its own default acks while the
+// surviveCaveats describes the setting that a client's program changes, because the defaults get no write acknowledged.
+var surviveCaveats = map[string]string{
+	"kafka-go": "the test sets `RequiredAcks` to 1, because with the default of 0 no write is acknowledged",
+	"sarama of 2018": "set `Config.Version` to 0.11 or newer, as the tests do; with the default, every write fails, because " +
+		"Holdfast refuses the message format of Kafka 0.8",
+}
+
+// TestSurvive lets every client write with its defaults, except for surviveCaveats, while the
 // broker is killed (kill -9) every few seconds. What a client reported as
 // written must be there; what it reported as failed, or not at all, is unknown.
 func TestSurvive(t *testing.T) {
@@ -49,7 +57,10 @@ func TestSurviveCatchesAPlantedFault(t *testing.T) {
 }
 
 // fates is what a client said about the records it wrote.
-type fates struct{ acked, failed map[int]bool }
+type fates struct {
+	acked, failed map[int]bool
+	reasons       map[string]int // reasons counts the failed writes by the client's error.
+}
 
 func (f fates) take(e event) {
 	switch e.Event {
@@ -57,6 +68,7 @@ func (f fates) take(e event) {
 		f.acked[e.Index] = true
 	case "failed":
 		f.failed[e.Index] = true
+		f.reasons[e.Error]++
 	}
 }
 
@@ -68,7 +80,7 @@ func survive(t *testing.T, c client, p program) {
 	if err != nil || len(info) == 0 {
 		t.Fatalf("%s says nothing of itself: %v", c.name, err)
 	}
-	b := bench{client: c, version: info[0].Value}
+	b := bench{client: c, version: info[0].Value, caveat: surviveCaveats[c.name]}
 	f, err := killed(t, s, stand, topic, rounds)
 	lost := 0
 	b.feature(t, "survive kill -9", func(t *testing.T) error {
@@ -81,13 +93,13 @@ func survive(t *testing.T, c client, p program) {
 		if lost = f.missing(t, stand.Addr(), topic); lost > 0 {
 			return fmt.Errorf("%d of %d records that the client reported as written are lost", lost, len(f.acked))
 		}
-		if len(f.acked) == 0 { // nothing was promised, so nothing is shown
-			return unsupported(fmt.Sprintf("the client defaults to acks=0, so the outcome of all %d writes is unknown", len(f.failed)))
+		if len(f.acked) == 0 {
+			return fmt.Errorf("all %d writes failed: %s", len(f.failed), tail(fmt.Sprint(f.reasons)))
 		}
 		return nil
 	})
 	rig.Record(t, rig.Result{
-		What:   c.name + " " + b.version + " with its default acks, broker killed (kill -9) under it: all it reported as written is there" + onBrokers(),
+		What:   c.name + " " + b.version + ", broker killed (kill -9) under it: all it reported as written is there" + onBrokers(),
 		Rounds: rounds, Acknowledged: int64(len(f.acked)), Lost: int64(lost), Figures: fmt.Sprintf("%d reported as failed or unknown", len(f.failed)),
 		Seconds: time.Since(began).Seconds(),
 	})
@@ -97,7 +109,7 @@ func survive(t *testing.T, c client, p program) {
 // and leaves them running.
 func killed(t *testing.T, s *session, stand *cluster.Cluster, topic string, rounds int) (fates, error) {
 	t.Helper()
-	f := fates{acked: map[int]bool{}, failed: map[int]bool{}}
+	f := fates{acked: map[int]bool{}, failed: map[int]bool{}, reasons: map[string]int{}}
 	if err := stand.CreateTopics(rig.Topic{Name: topic, Partitions: 1, Replicas: rig.DefaultReplicas}); err != nil {
 		return f, err
 	}
@@ -145,9 +157,7 @@ func (f fates) missing(t *testing.T, addr, topic string) int {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	ends, err := kadm.NewClient(rig.NewClient(t, addr)).ListEndOffsets(ctx, topic)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, errors.Join(err, ends.Error()))
 	end, _ := ends.Lookup(topic, 0)
 	there := map[int]bool{}
 	for _, r := range consume(t, addr, topic, kgo.NewOffset().AtStart(), int(end.Offset)) {

@@ -26,8 +26,9 @@ var tools = client{name: "Apache Kafka's tools"}
 // broker, $D a file that names records to delete.
 type toolRun struct {
 	name, args, stdin string
+	fails             bool   // the tool exits with an error
 	unordered         bool   // the lines have no order
-	differs           string // the first line of ours that differs begins so; every other difference fails
+	differs           string // the first line of ours that differs begins so; later lines are not compared
 	reason            string // why it differs
 }
 
@@ -39,7 +40,7 @@ const configs = "org.apache.kafka.tools.ConfigCommand --bootstrap-server $B "
 
 var toolRuns = []toolRun{
 	{name: "topics create", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --create --topic t --partitions 3 --config retention.ms=3600000"},
-	{name: "topics create again",
+	{name: "topics create again", fails: true,
 		args:    "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --create --topic t",
 		differs: "Error while executing topic command : topic t already exists",
 		reason:  "Holdfast returns the same error code as Kafka, with a different message"},
@@ -50,10 +51,11 @@ var toolRuns = []toolRun{
 		reason: "Kafka with eligible leader replicas (ELR) lists min.insync.replicas as a cluster-wide dynamic default, and " +
 			"Holdfast stores no such default"},
 	{name: "topics alter", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --alter --topic t --partitions 4"},
-	{name: "topics unknown", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --describe --topic nosuch"},
+	{name: "topics unknown", fails: true,
+		args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --describe --topic nosuch"},
 	{name: "configs alter topic",
 		args: configs + "--alter --entity-type topics --entity-name t --add-config max.message.bytes=2000000"},
-	{name: "configs alter invalid",
+	{name: "configs alter invalid", fails: true,
 		args: configs + "--alter --entity-type topics --entity-name t --add-config " +
 			"retention.ms=abc",
 		differs: "java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: " +
@@ -115,7 +117,7 @@ var toolRuns = []toolRun{
 		"SCRAM-SHA-512=[password=pencil]"},
 	{name: "configs add a password", args: configs + "--alter --entity-type users --entity-name ann --add-config " +
 		"SCRAM-SHA-256=[iterations=8192,password=pencil]"},
-	{name: "configs too few iterations", args: configs + "--alter --entity-type users --entity-name eve --add-config " +
+	{name: "configs too few iterations", fails: true, args: configs + "--alter --entity-type users --entity-name eve --add-config " +
 		"SCRAM-SHA-512=[iterations=100,password=pencil]"},
 	{name: "configs describe a user", args: configs + "--describe --entity-type users --entity-name ann"},
 	{name: "configs quota of a user", args: configs + "--alter --entity-type users --entity-name ann --add-config " +
@@ -152,6 +154,9 @@ func TestKafkaTools(t *testing.T) {
 			diff, line := difference(theirs[i], ours[i])
 			verdict, why := "passed", ""
 			switch {
+			case strings.Contains("\n"+ours[i], toolFailed) != run.fails: // A wrong command line fails alike with both brokers.
+				verdict, why = "failed", "the tool has an unexpected exit status"
+				t.Errorf("%s: %s\n%s", run.args, why, ours[i])
 			case diff == "":
 				same++
 			case run.reason != "" && strings.HasPrefix(line, anyBroker(run.differs)):
@@ -219,6 +224,9 @@ func stand(t *testing.T, target rig.Target, dir string) (places []rig.Place, end
 	}
 }
 
+// toolFailed begins the line that `tool` adds to the output if the exit status is not 0.
+const toolFailed = "\nexit: "
+
 func tool(t *testing.T, stdin string, args []string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
@@ -230,7 +238,7 @@ func tool(t *testing.T, stdin string, args []string) string {
 		t.Fatalf("the tool has not run: %s", out)
 	}
 	if err != nil {
-		return fmt.Sprintf("%s\nexit: %v", out, err)
+		return string(out) + toolFailed + err.Error()
 	}
 	return string(out)
 }

@@ -79,6 +79,9 @@ func (b bench) writeAgain(t *testing.T, s *session) error {
 		}
 	}
 	got := consume(t, b.broker.addr, topic, kgo.NewOffset().AtStart(), 20)
+	if len(got) != 20 {
+		return fmt.Errorf("the new topic has %d of 20 acknowledged records", len(got))
+	}
 	for i, r := range got {
 		if string(r.Key) != key(10+i) || string(r.Value) != value(10+i) {
 			return fmt.Errorf("record %d of the new topic is %q", i, r.Value)

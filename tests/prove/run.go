@@ -150,6 +150,9 @@ func (r *run) failures() (list []string) {
 	return list
 }
 
+// foundNoTest reports whether the run's pattern or tags matched no test. The go command counts that as a success.
+func (r *run) foundNoTest() bool { return len(r.passed)+len(r.failed)+len(r.skipped) == 0 }
+
 // gaps lists the reasons why a run without failures has still not passed.
 func (r *run) gaps() (list []string) {
 	for _, result := range r.results {

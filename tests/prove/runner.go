@@ -46,7 +46,7 @@ func (r *runner) runJob(ctx context.Context, j *job) {
 	case err == nil && r.saves:
 		err = r.store.update(func(all results) { all.put(j, got) })
 	}
-	if got.Status == failed || got.Status == incomplete && j.promise != nil {
+	if got.Status == failed || got.Status == incomplete && (j.promise != nil || j.runs[0].foundNoTest()) {
 		err = errors.Join(err, errors.New(strings.Join(got.Problems, "; ")))
 	}
 	line := fmt.Sprintf("== %s: %s after %d s\n", j.name, got.Status, got.Seconds)
@@ -94,7 +94,7 @@ func splitEnvironment() (inherited, overrides []string) {
 	for _, entry := range os.Environ() {
 		name, _, _ := strings.Cut(entry, "=")
 		startsWith := func(prefix string) bool { return strings.HasPrefix(name, "HOLDFAST_"+prefix) }
-		if slices.ContainsFunc([]string{"RIG_", "COMPAT_", "FAILOVER_", "WORLDS", "FAULT"}, startsWith) &&
+		if slices.ContainsFunc([]string{"RIG_", "COMPAT_", "FAILOVER_", "HEALTHY_", "WORLDS", "FAULT"}, startsWith) &&
 			!slices.ContainsFunc([]string{"RIG_SEED", "RIG_BINARY", "RIG_FAULTY", "RIG_DIST", "RIG_PORTS"}, startsWith) {
 			overrides = append(overrides, entry)
 		} else {

@@ -131,7 +131,7 @@ func startPatient(t *testing.T, s *stage) *patient {
 	cl := rig.NewClient(t, s.c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	cl.Produce(context.Background(), s.record(p.texts[0]), func(_ *kgo.Record, err error) { p.end(err) })
 	if kcat, err := exec.LookPath("kcat"); err != nil {
-		t.Log("NOT SHOWN: librdkafka; kcat is not installed")
+		t.Run("librdkafka", func(t *testing.T) { rig.Missing(t, "kcat", err.Error()) })
 	} else {
 		args := append(rig.LoginArgs(s.c.Addr()), "-P", "-b", s.c.Addr(), "-t", s.tp.Topic, "-p", "0",
 			"-X", "enable.idempotence=true", "-X", "message.timeout.ms=300000")

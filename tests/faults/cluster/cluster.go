@@ -226,12 +226,11 @@ func (c *Cluster) Tails(each int64) string {
 
 // Launch starts the broker and does not wait.
 func (n *Node) Launch() error {
-	proc, err := rig.Start(n.c.o.Target.Command(n.c.tb, n.Place))
+	proc, err := rig.LaunchBroker(n.c.tb, n.c.o.Target, n.Place)
 	if err != nil {
 		return err
 	}
 	n.proc = proc
-	n.c.tb.Cleanup(proc.Kill)
 	return nil
 }
 

@@ -84,6 +84,9 @@ func TestStarvedBrokerKeepsItsPlace(t *testing.T) {
 	if err := rig.Audit(c.Addr(), ledger, []rig.Topic{topic}, 30*time.Second); err != nil {
 		t.Error(err)
 	}
+	if c := load.Complaints(); len(c) > 0 {
+		t.Errorf("%d writes failed, such as: %s", len(c), c[0])
+	}
 	r := ledger.Report()
 	if !r.OK() {
 		t.Errorf("%s", r)

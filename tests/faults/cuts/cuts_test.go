@@ -210,6 +210,9 @@ func TestCuts(t *testing.T) {
 	if err := rig.Audit(s.Addr(), ledger, []rig.Topic{topic}, 60*time.Second); err != nil {
 		t.Error(err)
 	}
+	if c := load.Complaints(); len(c) > 0 {
+		t.Errorf("%d writes failed, such as: %s", len(c), c[0])
+	}
 	out := rig.Outcome{Report: ledger.Report(), Rounds: rounds, Seconds: time.Since(began).Seconds()}
 	if !out.Report.OK() {
 		t.Errorf("%s", out.Report)

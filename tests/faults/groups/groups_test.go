@@ -142,7 +142,7 @@ func (c *campaign) run(t *testing.T) (found []string, err error) {
 		}
 		f := ""
 		if err == nil {
-			f = c.look(brokers)
+			f, err = c.look(brokers)
 		}
 		crew.quiet.Store(false)
 		if f != "" {
@@ -156,10 +156,11 @@ func (c *campaign) run(t *testing.T) (found []string, err error) {
 		}
 	}
 	crew.stop()
-	if f := c.look(brokers); f != "" {
+	f, err := c.look(brokers)
+	if f != "" {
 		found = append(found, "in the end: "+f)
 	}
-	return append(found, c.ledger.skipped()...), nil
+	return append(found, c.ledger.skipped()...), err
 }
 
 // coordinator is the broker that holds the group's offsets.
@@ -182,8 +183,9 @@ func coordinator(c *cluster.Cluster) (found *cluster.Node, err error) {
 // offsetsMax is how long the committed offsets may be out of reach after a kill.
 const offsetsMax = 20 * time.Second
 
-// look compares the committed offsets with those that were acknowledged before.
-func (c *campaign) look(brokers *cluster.Cluster) string {
+// look compares the committed offsets with those that were acknowledged before. Offsets that cannot be fetched are
+// an error and no finding, so that they do not count as catching a planted fault.
+func (c *campaign) look(brokers *cluster.Cluster) (finding string, err error) {
 	floor := c.ledger.floors()
 	ctx, cancel := context.WithTimeout(context.Background(), offsetsMax)
 	defer cancel()
@@ -191,7 +193,7 @@ func (c *campaign) look(brokers *cluster.Cluster) string {
 	for last := err; err != nil; last = err { // nobody may hold them yet
 		time.Sleep(10 * time.Millisecond)
 		if got, err = fetchOffsets(ctx, brokers.Addr()); err != nil && ctx.Err() != nil {
-			return fmt.Sprintf("the offsets cannot be fetched within %v: %v\n%s", offsetsMax, last, c.offsetsTopic(brokers))
+			return "", fmt.Errorf("the offsets cannot be fetched within %v: %w\n%s", offsetsMax, last, c.offsetsTopic(brokers))
 		}
 	}
 	for p, least := range floor {
@@ -200,11 +202,11 @@ func (c *campaign) look(brokers *cluster.Cluster) string {
 			at = o.At
 		}
 		if at < least {
-			return fmt.Sprintf("partition %d: %d was committed and acknowledged, the broker says %d", p, least, at)
+			return fmt.Sprintf("partition %d: %d was committed and acknowledged, the broker says %d", p, least, at), nil
 		}
 		c.ledger.noteFetched(p, at)
 	}
-	return ""
+	return "", nil
 }
 
 // fetchOffsets asks with a new client: one that was told of the dead coordinator just

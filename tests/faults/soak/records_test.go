@@ -134,6 +134,9 @@ func (l *load) readCopies() copier.Verdict {
 
 func (l *load) judgeSchemas() {
 	l.stopSchemas()
+	if len(l.schemaLedger.Entries()) == 0 {
+		l.t.Error("no schema was registered")
+	}
 	for i, e := range l.schemaLedger.Entries() {
 		sites.Await(l.t, "the registry answers", func() error {
 			err := l.schemaLedger.Decode(l.t.Context(), l.registries[i%brokers], e.Key(), e.Value())

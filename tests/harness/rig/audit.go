@@ -15,9 +15,12 @@ import (
 )
 
 // Audit reads every partition of the topics from its start to its end into the
-// ledger, at most for d. The writers must be paused. An error means that the
-// read itself did not come to its end; what was read is judged by the ledger.
+// ledger, at most for d. The writers must be paused. An error means that no write was
+// acknowledged, or that the read did not come to its end. The ledger judges only what was read.
 func Audit(addr string, ledger *Ledger, topics []Topic, d time.Duration) error {
+	if ledger.Acks() == 0 {
+		return errors.New("audit: no write was acknowledged, so the run shows nothing")
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	cl, err := kgo.NewClient(Options(addr, kgo.ConsumePartitions(startOf(topics)),
@@ -39,9 +42,11 @@ func Audit(addr string, ledger *Ledger, topics []Topic, d time.Duration) error {
 		}
 	})
 	err = a.read(ctx, cl)
-	ledger.Do(func(*history.Checker) {
+	ledger.Do(func(c *history.Checker) {
 		for tp, f := range a.reads {
-			f.End(ends[tp])
+			// Unread records are not lost. Otherwise a timeout would pass the tests that expect a loss.
+			c.EndOffset(tp, ends[tp], c.Acknowledged(tp))
+			f.EndWithin(history.Coverage{End: a.next[tp], Whole: a.next[tp] >= ends[tp]})
 		}
 	})
 	return err

@@ -280,12 +280,28 @@ func (Strawman) ReadyURL(Place) string { return "" }
 // StartBroker starts the target and returns at once; see WaitReady.
 func StartBroker(tb testing.TB, t Target, p Place) *Process {
 	tb.Helper()
-	proc, err := Start(t.Command(tb, p))
+	proc, err := LaunchBroker(tb, t, p)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	tb.Cleanup(proc.Kill)
 	return proc
+}
+
+// LaunchBroker is like StartBroker, but returns the error. A broker without a planted fault fails the test if it
+// panics, because most rigs would otherwise start it again together with the brokers that they have killed.
+func LaunchBroker(tb testing.TB, t Target, p Place) (*Process, error) {
+	tb.Helper()
+	proc, err := Start(t.Command(tb, p))
+	if err != nil {
+		return nil, err
+	}
+	tb.Cleanup(func() {
+		proc.Kill()
+		if proc.crash != "" && (p.Fault == "" || p.Fault == FaultCut) {
+			tb.Errorf("the broker at %s has crashed; its log is %s:\n%s", p.Addr, proc.log, proc.crash)
+		}
+	})
+	return proc, nil
 }
 
 // RunBroker starts the target and waits until it serves.

@@ -34,7 +34,7 @@
 //	HOLDFAST_RIG_RESULTS    file that results are appended to, one JSON object a line
 //	HOLDFAST_RIG_FULL       1: the sizes that docs/reference/proof.md is made of
 //	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, volume, kcat, chromium, kafka, root, debootstrap, postgres,
-//	                        kubernetes, garage, seaweedfs, namespaces
+//	                        kubernetes, garage, seaweedfs, namespaces, clients
 //	HOLDFAST_PEER_KAFKA     script that installs Apache Kafka instead of Maven, see KafkaClasspath
 //
 // File map:

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -29,10 +31,11 @@ type Command struct {
 
 // Process is a running child.
 type Process struct {
-	cmd  *exec.Cmd
-	log  string
-	done chan struct{}
-	err  error // of Wait; read after done
+	cmd   *exec.Cmd
+	log   string
+	done  chan struct{}
+	err   error  // of Wait; read after done
+	crash string // crash is the start of what Go printed about a panic or fatal error; read after done.
 }
 
 // Start runs the command in a process group of its own. It dies with the test
@@ -46,6 +49,10 @@ func Start(c Command) (*Process, error) {
 		return nil, fmt.Errorf("start %s: %w", c.Path, err)
 	}
 	defer out.Close()
+	logStart, err := out.Seek(0, io.SeekEnd)
+	if err != nil {
+		return nil, fmt.Errorf("start %s: %w", c.Path, err)
+	}
 	cmd := exec.Command(c.Path, c.Args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = c.Dir, out, out
 	cmd.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}, c.Env...)
@@ -60,10 +67,28 @@ func Start(c Command) (*Process, error) {
 	running.Add(1)
 	go func() {
 		p.err = cmd.Wait()
+		p.crash = p.readCrash(logStart)
 		running.Add(-1)
 		close(p.done)
 	}()
 	return p, nil
+}
+
+// crashStatus is the exit status of a Go program after a panic or a fatal error of the runtime.
+const crashStatus = 2
+
+var crashReport = regexp.MustCompile(`(?ms)^(panic|fatal error): .*`)
+
+// readCrash returns the crash report of a process that has ended, if it has one. Its output begins at logStart.
+func (p *Process) readCrash(logStart int64) string {
+	if p.cmd.ProcessState.ExitCode() != crashStatus {
+		return ""
+	}
+	text, err := os.ReadFile(p.log)
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%.4000s", crashReport.Find(text[min(logStart, int64(len(text))):]))
 }
 
 // running counts the children that are alive; a test may assert that it is 0.

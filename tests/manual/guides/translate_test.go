@@ -75,16 +75,18 @@ func write(t *testing.T, h sites.Holdfast, count int, transaction ...kgo.Opt) {
 
 // whileWriting runs a consume command while it keeps producing, because the consumer may start at the end.
 func whileWriting(t *testing.T, h sites.Holdfast, words []string) {
+	var err error
 	done := make(chan string, 1)
 	go func() {
-		out, _ := h.Try(words...) // The test checks the printed records instead of the error.
+		var out string
+		out, err = h.Try(words...)
 		done <- out
 	}()
 	for len(done) == 0 {
 		write(t, h, 10)
 	}
-	if out := <-done; strings.Count(out, "paid") != 10 {
-		t.Fatalf("holdfast %v prints\n%s", words, out)
+	if out := <-done; err != nil || strings.Count(out, "paid") != 10 {
+		t.Fatalf("holdfast %v ends with the error %v, and prints\n%s", words, err, out)
 	}
 }
 

@@ -50,8 +50,6 @@ public class Main {
                 answer(r.get());
             } catch (ExecutionException e) {
                 end.put("error", String.valueOf(e.getCause()));
-            } catch (UnsupportedOperationException e) {
-                end.put("unsupported", e.getMessage());
             } catch (Exception e) {
                 Throwable why = e;
                 while (why.getCause() != null) why = why.getCause();

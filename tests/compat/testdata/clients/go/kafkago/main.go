@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strconv"
 	"sync"
@@ -236,7 +235,8 @@ func adminGroup(ctx context.Context, cl *kafka.Client, r proto.Request) (string,
 // Survive reports nothing as acknowledged that the default acks=0 of a Writer
 // cannot know: with it, no error means only that the bytes were sent.
 func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
-	w := &kafka.Writer{Addr: kafka.TCP(r.Addr), Topic: r.Topic, BatchTimeout: 5 * time.Millisecond}
+	// With the default, acks=0, no write would be acknowledged.
+	w := &kafka.Writer{Addr: kafka.TCP(r.Addr), Topic: r.Topic, BatchTimeout: 5 * time.Millisecond, RequiredAcks: kafka.RequireOne}
 	defer w.Close()
 	var wait sync.WaitGroup
 	slots := make(chan struct{}, 200)
@@ -248,11 +248,8 @@ func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) er
 			defer cancel()
 			err := w.WriteMessages(ctx, kafka.Message{Value: []byte(strconv.Itoa(i))})
 			e := proto.Event{Event: "acked", Index: i}
-			switch {
-			case err != nil:
+			if err != nil {
 				e.Event, e.Error = "failed", err.Error()
-			case w.RequiredAcks == kafka.RequireNone:
-				e.Event, e.Error = "failed", errors.New("unknown: acks=0 has no answer").Error()
 			}
 			emit(e)
 		})

@@ -41,10 +41,7 @@ func config(r proto.Request) (*sarama.Config, error) {
 	case "idempotent", "kept":
 		c.Producer.RequiredAcks, c.Producer.Idempotent, c.Net.MaxOpenRequests = sarama.WaitForAll, true, 1
 	}
-	if err := c.Validate(); err != nil {
-		return nil, proto.Unsupported(err.Error())
-	}
-	return c, nil
+	return c, c.Validate()
 }
 
 // kept is the producer of requests in mode kept.
@@ -233,6 +230,7 @@ func admin(cl sarama.Client, c *sarama.Config, r proto.Request) (string, error) 
 
 func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {
 	c := sarama.NewConfig()
+	c.Version = sarama.V0_11_0_0 // The default is 0.8.2, whose message format the broker refuses.
 	c.Producer.Return.Successes = true
 	p, err := sarama.NewAsyncProducer([]string{r.Addr}, c)
 	if err != nil {
