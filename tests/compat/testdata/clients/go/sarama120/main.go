@@ -165,7 +165,10 @@ func (client) Group(r proto.Request, stop <-chan struct{}, emit proto.Emit) erro
 		cancel()
 	}()
 	for ctx.Err() == nil {
-		if err := g.Consume(ctx, []string{r.Topic}, member{r.Topic, emit}); err != nil {
+		err := g.Consume(ctx, []string{r.Topic}, member{r.Topic, emit})
+		if errors.Is(err, sarama.ErrOffsetsLoadInProgress) { // This version leaves the retry of such a join to the application.
+			time.Sleep(100 * time.Millisecond)
+		} else if err != nil {
 			return err
 		}
 	}
