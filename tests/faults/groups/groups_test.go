@@ -95,8 +95,11 @@ const partitions = 6
 // run makes the rounds and returns what broke the promise. With a planted fault
 // it stops at the first finding. The error is one of the run itself.
 func (c *campaign) run(t *testing.T) (found []string, err error) {
-	brokers := cluster.Run(t, cluster.Options{Brokers: c.brokers, Dir: rig.TempDir(t), Fault: c.fault,
-		Set: []string{"group.initial.rebalance.delay.ms=100", "group.min.session.timeout.ms=1000", "offsets.topic.num.partitions=4"}})
+	set := []string{"group.initial.rebalance.delay.ms=100", "group.min.session.timeout.ms=1000", "offsets.topic.num.partitions=4"}
+	if c.fault != "" { // A commit that is pushed to a paused follower waits in its socket, and would survive the kill.
+		set = append(set, "replica.push.enable=false")
+	}
+	brokers := cluster.Run(t, cluster.Options{Brokers: c.brokers, Dir: rig.TempDir(t), Fault: c.fault, Set: set})
 	if err := brokers.CreateTopics(rig.Topic{Name: topic, Partitions: partitions, Replicas: rig.DefaultReplicas}); err != nil {
 		return nil, err
 	}
