@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,13 +12,16 @@ import (
 	"holdfast/tests/compat/table"
 )
 
-const clientsPage = "docs/reference/clients.md"
+const (
+	clientsPage    = "docs/reference/clients.md"
+	clientsResults = dataDir + "/clients.json"
+)
 
-// clientTables are the parts of clientsPage, by the suite that writes each.
-var clientTables = map[string]table.Part{"compat": table.Clients, "programs": table.Programs}
+// clientSuites are the suites whose results are on clientsPage.
+var clientSuites = []string{"compat", "programs"}
 
-// writeCompatibility replaces a part of clientsPage with what the tests of a run have reported.
-func (r *runner) writeCompatibility(part table.Part, x *run) error {
+// writeCompatibility saves what the tests of a run have reported about clients, and writes clientsPage.
+func (r *runner) writeCompatibility(x *run) error {
 	if len(x.clientCells) == 0 {
 		return fmt.Errorf("write %s: the tests have reported no client", clientsPage)
 	}
@@ -24,14 +29,29 @@ func (r *runner) writeCompatibility(part table.Part, x *run) error {
 	if err != nil {
 		return err
 	}
-	header := fmt.Sprintf("- tested commit: %s\n- date: %s UTC\n- test machine: %s\n\n"+
-		"To repeat these checks:\n\n    go run ./tests/prove -only %s\n",
-		r.source.commitText(), time.Now().UTC().Format("2006-01-02 15:04"), r.source.Machine, x.suite.name)
+	fresh := table.Run{Suite: x.suite.name, Commit: r.source.commitText(), Date: time.Now().UTC().Format(time.DateOnly),
+		Machine: r.source.Machine, Clients: table.Summarise(rows)}
 	return r.store.locked(func() error {
-		page, err := os.ReadFile(filepath.Join(r.store.root, clientsPage))
+		runs, err := r.store.loadClients()
 		if err != nil {
 			return err
 		}
-		return r.store.write(clientsPage, part.Replace(string(page), rows, header))
+		runs = table.Replace(runs, fresh)
+		data, err := json.MarshalIndent(runs, "", "  ")
+		if err != nil {
+			return err
+		}
+		return errors.Join(r.store.write(clientsResults, string(data)+"\n"), r.store.write(clientsPage, table.Page(runs)))
 	})
+}
+
+func (s store) loadClients() (runs []table.Run, err error) {
+	data, err := os.ReadFile(filepath.Join(s.root, clientsResults))
+	if err == nil {
+		err = json.Unmarshal(data, &runs)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the results in %s: %w", clientsResults, err)
+	}
+	return runs, nil
 }

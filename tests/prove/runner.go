@@ -81,8 +81,8 @@ func (r *runner) execute(ctx context.Context, j *job, logPath string) (string, e
 			x.overrides = overrides
 		}
 		x.execute(ctx, slices.Concat(inherited, x.overrides, r.env, []string{ports}), io.MultiWriter(&output, log))
-		if part, ok := clientTables[j.name]; ok && x.size != small && ctx.Err() == nil {
-			x.err = errors.Join(x.err, r.writeCompatibility(part, x))
+		if slices.Contains(clientSuites, j.name) && x.size != small && ctx.Err() == nil {
+			x.err = errors.Join(x.err, r.writeCompatibility(x))
 		}
 	}
 	return output.String(), nil

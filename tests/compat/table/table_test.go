@@ -1,6 +1,7 @@
 package table_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -21,12 +22,12 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := table.Clients.Replace("", rows, "")
+	got := table.Page([]table.Run{{Clients: table.Summarise(rows)}})
 	for _, want := range []string{
-		"| c | 1 | 1/1 |  |  |  | 0/1 |",
-		"Skips *produce zstd*: no codec", "Holdfast failed in *group join*: a/b",
+		"| c † | 1 | 1/1 |  | 0/1 |",
+		"## Skipped checks\n\n- **c**\n  - *produce zstd*: no codec", "Holdfast failed in *group join*: a|b",
 		"Did not run *everything*: no toolchain",
-		"Holdfast differs in *suite TestA*: it is skipped (also *suite TestB*)",
+		"Holdfast differs in *suite TestA*, *suite TestB*: it is skipped",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
@@ -40,15 +41,25 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	}
 }
 
+func passedRun(suite, client, version, feature string) table.Run {
+	row := table.Row{Client: client, Version: version, Feature: feature, Verdict: "passed"}
+	return table.Run{Suite: suite, Clients: table.Summarise([]table.Row{row})}
+}
+
 func TestReplace_LeavesTheOtherPart(t *testing.T) {
-	one := func(client, feature string) []table.Row {
-		return []table.Row{{Client: client, Version: "1", Feature: feature, Verdict: "passed"}}
+	runs := func(client string) []table.Run {
+		return []table.Run{passedRun("compat", client, "1", "produce x"), passedRun("programs", "p", "1", "consume x")}
 	}
-	page := func(client string) string {
-		return table.Programs.Replace(table.Clients.Replace("", one(client, "produce x"), ""), one("p", "KIP-848 x"), "")
+	got := table.Page(table.Replace(runs("old"), runs("new")[0]))
+	if got != table.Page(runs("new")) || !strings.Contains(got, "| p | 1 |  | 1/1 |  |") {
+		t.Errorf("the page is\n%s", got)
 	}
-	got := table.Clients.Replace(page("old"), one("new", "produce x"), "")
-	if got != page("new") || !strings.Contains(got, "| p | 1 |  | 1/1 |  |") {
+}
+
+func TestPage_HasOneRowForEachClientAndTheMostUsedFirst(t *testing.T) {
+	got := table.Page([]table.Run{passedRun("a", "a new client", "1", "produce x"), passedRun("b", "aiokafka", "1", "produce x"),
+		passedRun("c", "sarama", "1", "produce x"), passedRun("d", "sarama", "2", "produce y")})
+	if !regexp.MustCompile(`-\|\n\| sarama \| 1, 2 \| 2/2 .*\n\| aiokafka .*\n\| a new client .*\n\n`).MatchString(got) {
 		t.Errorf("the page is\n%s", got)
 	}
 }
