@@ -27,7 +27,7 @@
 //
 // TestGuideClientsAreSafe runs the producers and consumers of docs/guide/clients.md.
 //
-// TestClientsRunThroughFailovers measures the pauses in docs/guide/failover.md, on the cluster of tests/harness/production.
+// TestClientsRunThroughFailovers measures the pauses in docs/reference/client-pauses.md, on the cluster of tests/harness/production.
 // HOLDFAST_FAILOVER_KAFKA=1 runs it against Apache Kafka. HOLDFAST_FAILOVER_CLIENTS (such as java,aiokafka-remedy) and
 // HOLDFAST_FAILOVER_FAULTS (leader,coordinator,restart,balance) choose a part, and HOLDFAST_RIG_ROUNDS repeats it.
 //
