@@ -31,7 +31,7 @@ func reporting(other any) *statusCluster {
 			}
 		})
 		answer := map[string]any{"/v1/status": s.status, "/v1/access": s.access,
-			"/v1/partitions": report.PartitionStatuses{Partitions: s.partitions}}[route]
+			"/v1/partitions": report.PartitionStatuses{Partitions: s.reported()}}[route]
 		if failed, is := other.(*kerr.Error); is && member == 7 {
 			out.ErrorCode, out.ErrorMessage = failed.Code, &failed.Message
 			return

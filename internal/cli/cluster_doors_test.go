@@ -44,7 +44,7 @@ func newPair(other report.Member) *pair {
 		}
 		body, _ := json.Marshal(map[string]any{"/v1/status": p.statuses[member], // plain structs always marshal
 			"/v1/access":     report.AccessStatus{Broker: kafka.BrokerID(member), Mode: p.modes[member]},
-			"/v1/partitions": report.PartitionStatuses{Partitions: p.partitions}}[route])
+			"/v1/partitions": report.PartitionStatuses{Partitions: p.reported()}}[route])
 		out.UnknownTags.Set(wire.ReportTag, kbin.AppendCompactBytes(nil, body))
 	}
 	return p

@@ -6,12 +6,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -29,12 +31,30 @@ type statusCluster struct {
 	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
 
+// reported completes s.partitions from the metadata, because a real broker reports each of its replicas with its ISR.
+func (s *statusCluster) reported() []report.PartitionStatus {
+	list := slices.Clone(s.partitions)
+	for _, t := range s.topics {
+		for _, p := range t.Partitions {
+			index := kafka.PartitionIndex(p.Partition)
+			at := slices.IndexFunc(list, func(x report.PartitionStatus) bool { return x.Topic == *t.Topic && x.Index == index })
+			if at < 0 {
+				at, list = len(list), append(list, report.PartitionStatus{Topic: *t.Topic, Index: index})
+			}
+			if list[at].ISR == nil {
+				list[at].Replicas, list[at].ISR = ops.BrokerIDs(p.Replicas), ops.BrokerIDs(p.ISR)
+			}
+		}
+	}
+	return list
+}
+
 func (s *statusCluster) start(t *testing.T) string {
 	t.Helper()
 	adminServer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var answer any = s.status
 		if r.URL.Path == "/v1/partitions" {
-			answer = report.PartitionStatuses{Partitions: s.partitions}
+			answer = report.PartitionStatuses{Partitions: s.reported()}
 		}
 		if r.URL.Path == "/v1/access" {
 			answer = s.access

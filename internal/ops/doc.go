@@ -22,7 +22,7 @@
 //	survey.go             collecting the cluster state for `cluster health` and `upgrade-check`
 //	survey_large.go       the survey of a large cluster, without listing all partitions
 //	survey_catchup.go     waiting until all brokers have applied the newest metadata
-//	survey_replicas.go    the state of each replica, for `can-stop` and `upgrade-check`
+//	survey_replicas.go    the state of each replica, for health, `can-stop` and `upgrade-check`
 //	survey_bootstrap.go   detecting bootstrap addresses that belong to different clusters
 //	advertised.go         detecting brokers that advertise a wrong address
 //	admin_doors.go        finding the brokers' admin endpoints (Door)

@@ -82,17 +82,17 @@ func checkSender(asked int32, sender kafka.BrokerID) error {
 }
 
 // ReplicaStatuses returns each broker's replicas of the topics, and an error for each broker that does not report them.
-func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (map[int32][]report.PartitionStatus, map[int32]error) {
+func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (map[int32]report.PartitionStatuses, map[int32]error) {
 	return replicasByBroker(ReadEach(ctx, list, report.PartitionsRoute.With(report.TopicsQuery(topics))))
 }
 
-func replicasByBroker(replies []Reply[report.PartitionStatuses]) (all map[int32][]report.PartitionStatus, silent map[int32]error) {
-	all, silent = map[int32][]report.PartitionStatus{}, map[int32]error{}
+func replicasByBroker(replies []Reply[report.PartitionStatuses]) (all map[int32]report.PartitionStatuses, silent map[int32]error) {
+	all, silent = map[int32]report.PartitionStatuses{}, map[int32]error{}
 	for _, r := range replies {
 		if r.Err != nil {
 			silent[r.From.Broker] = r.Err
 		} else {
-			all[r.From.Broker] = r.Value.Partitions
+			all[r.From.Broker] = r.Value
 		}
 	}
 	return all, silent

@@ -9,8 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/report"
 )
 
 // Reassignments holds the ongoing partition reassignments, by topic and partition. A nil map is valid and contains
@@ -44,15 +42,6 @@ func ListReassignments(ctx context.Context, broker kmsg.Requestor) (Reassignment
 		}
 	}
 	return all, nil
-}
-
-// autoAddedReplicas returns the replicas being added by a reassignment that the cluster planned itself.
-// Reassignments started by an operator are excluded, because scripts wait for those with `cluster health --wait`.
-func autoAddedReplicas(p report.PartitionStatus) []kafka.BrokerID {
-	if !p.Planned {
-		return nil
-	}
-	return p.Arriving
 }
 
 // Adding returns the replicas that a reassignment is adding to a partition to replace others. `replicas` is the

@@ -306,7 +306,7 @@ func (a *Conn) partitions(ctx context.Context, m kadm.Metadata) (list []healthch
 	for _, t := range m.Topics.Sorted() {
 		for _, p := range t.Partitions.Sorted() {
 			list = append(list, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(t.Topic),
-				Partition: kafka.PartitionIndex(p.Partition)},
+				Partition: kafka.PartitionIndex(p.Partition)}, Epoch: kafka.LeaderEpoch(p.LeaderEpoch),
 				Leader: kafka.BrokerID(p.Leader), Replicas: BrokerIDs(p.Replicas), ISR: BrokerIDs(p.ISR), MinISR: minISRs[t.Topic]})
 		}
 	}
@@ -383,59 +383,6 @@ func (s *survey) Topics() (most int) {
 		most = max(most, status.Topics)
 	}
 	return most
-}
-
-// addLeaderReports adds what only partition leaders know: whether writes are refused, which replicas are being
-// added, and the min ISR in effect, which is below the setting while the replication factor is being raised. If
-// `hidden` is true, it also adds the partitions that are missing from the metadata.
-func (s *survey) addLeaderReports(ctx context.Context, route report.Route[report.PartitionStatuses], hidden bool) {
-	said := map[kafka.TopicPartition]report.PartitionStatus{}
-	statuses, silent := replicasByBroker(ReadEach(ctx, s.endpoints, route))
-	faulty := map[kafka.TopicPartition][]healthcheck.Replica{}
-	for id, list := range statuses {
-		for _, p := range list {
-			key := kafka.TopicPartition{Topic: display.Clean(p.Topic), Partition: p.Index}
-			if !said[key].Leading {
-				said[key] = p
-			}
-			if p.Fault != "" {
-				faulty[key] = append(faulty[key], healthcheck.Replica{Broker: kafka.BrokerID(id), Fault: display.Clean(p.Fault)})
-			}
-		}
-	}
-	for i := range s.Partitions {
-		p := &s.Partitions[i]
-		p.States = faulty[p.TopicPartition]
-		x, known := said[p.TopicPartition]
-		if leader := s.member(x.Leader); known && p.Leader == kafka.NoBroker && leader != nil && leader.LacksListener {
-			p.Leader = x.Leader // The metadata omits a leader that has no address on the client's listener.
-		}
-		if x.Leading {
-			p.RefusesFor = display.Clean(x.RefusesFor)
-			p.Suspended, p.MinISR = x.Suspended, min(cmp.Or(p.MinISR, x.MinISR), x.MinISR)
-		}
-		if x.Leading && slices.Equal(x.Replicas, p.Replicas) {
-			p.Arriving = autoAddedReplicas(x)
-		}
-		s.ReplicasChanged = s.ReplicasChanged || known && !slices.Equal(x.Replicas, p.Replicas)
-		delete(said, p.TopicPartition)
-	}
-	if !hidden {
-		return
-	}
-	for _, b := range s.Brokers {
-		if why := silent[int32(b.ID)]; why != nil && b.Silent == nil && !b.Fenced {
-			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its partitions: %s", b.ID, why))
-		}
-	}
-	for key, x := range said {
-		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR,
-			MinISR: x.MinISR, Suspended: x.Suspended, RefusesFor: display.Clean(x.RefusesFor),
-			Arriving: autoAddedReplicas(x), States: faulty[key]})
-	}
-	slices.SortFunc(s.Partitions, func(p, q healthcheck.Partition) int {
-		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
-	})
 }
 
 // Registered returns all registered brokers, including fenced brokers. It returns nil if the request fails.

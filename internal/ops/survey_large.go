@@ -58,7 +58,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	}
 	for _, p := range s.Unsettled.Listed {
 		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
-			Partition: p.Index}, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
+			Partition: p.Index}, Leader: p.Leader, Epoch: -1, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
 	}
 	if n := s.Unsettled.Unlisted.Partitions; n > 0 {
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -24,7 +24,12 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 	s.AddReplicas(ctx, stopping)
 	// Failures are ignored, because deleted topics never block a stop.
 	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{report.DeletedTopics})
-	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
+	reports := partitionstate.NewReports(deleted, nil)
+	for _, p := range s.merged(reports, reports.Unlisted(nil)) { // An older broker reports other partitions too.
+		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, report.DeletedTopics); p.Deleted {
+			s.Partitions = append(s.Partitions, p)
+		}
+	}
 	return &s.Cluster, ctx.Err()
 }
 
@@ -33,12 +38,31 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 	s.recheckLinks(ctx, stopping)
 	replicas, silent := ReplicaStatuses(ctx, s.endpoints, nil)
+	s.noteSilent(silent, stopping)
+	reports := partitionstate.NewReports(replicas, nil)
+	s.Partitions = s.merged(reports, append(s.Partitions, reports.Unlisted(s.Partitions)...))
+}
+
+// addLeaderReports adds what the metadata does not show, such as whether a leader refuses writes. If `hidden` is true,
+// it also adds the partitions that are missing from the metadata.
+func (s *survey) addLeaderReports(ctx context.Context, route report.Route[report.PartitionStatuses], hidden bool) {
+	replicas, silent := replicasByBroker(ReadEach(ctx, s.endpoints, route))
+	reports := partitionstate.NewReports(replicas, nil)
+	if hidden {
+		reports.MayOmit = true // A topic is being created, or the route returns only some partitions.
+		s.noteSilent(silent, nil)
+		s.Partitions = append(s.Partitions, reports.Unlisted(s.Partitions)...)
+	}
+	s.Partitions = s.merged(reports, s.Partitions)
+}
+
+// noteSilent adds the brokers that have reported their status, but not their replicas, to s.Unanswered.
+func (s *survey) noteSilent(silent map[int32]error, stopping []kafka.BrokerID) {
 	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != nil && b.Silent == nil && !b.Fenced && !slices.Contains(stopping, b.ID) {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its replicas: %s", b.ID, why))
 		}
 	}
-	s.Partitions = withReplicas(s.Partitions, replicas)
 }
 
 // recheckLinks makes the nodes that are not stopping probe their peer links immediately. An idle peer link may not
@@ -60,61 +84,23 @@ func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
 	}
 }
 
-// withReplicas merges the brokers' replica reports into the partitions `listed`. The result also includes
-// partitions that the user may not see in the metadata.
-func withReplicas(listed []healthcheck.Partition, reported map[int32][]report.PartitionStatus) []healthcheck.Partition {
-	type replica struct {
-		kafka.TopicPartition
-		broker kafka.BrokerID
-	}
-	faults := map[replica]string{}
-	all := map[kafka.TopicPartition]healthcheck.Partition{}
-	for _, p := range listed {
-		all[p.TopicPartition] = p
-	}
-	for id, list := range reported {
-		for _, x := range list {
-			key := kafka.TopicPartition{Topic: display.Clean(x.Topic), Partition: x.Index}
-			faults[replica{key, kafka.BrokerID(id)}] = x.Fault
-			p, known := all[key]
-			if !known {
-				p = healthcheck.Partition{TopicPartition: key, Leader: x.Leader, Replicas: x.Replicas, ISR: x.ISR, MinISR: x.MinISR}
-			}
-			if x.Leading { // The leader's report is newer than the metadata, and has the min ISR in effect.
-				p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b kafka.BrokerID) bool { return !slices.Contains(x.ISR, b) })
-				p.MinISR, p.Suspended = x.MinISR, x.Suspended
-			}
-			if slices.Equal(x.ISR, p.ISR) {
-				p.Electable = x.Electable
-			}
-			all[key] = p
+// merged merges the reports into `list`, and sorts it. Which brokers are down or silent is left to s.Brokers.
+func (s *survey) merged(reports partitionstate.Reports, list []healthcheck.Partition) []healthcheck.Partition {
+	for _, b := range s.Brokers {
+		if b.LacksListener {
+			reports.LacksListener = append(reports.LacksListener, b.ID)
 		}
 	}
-	list := make([]healthcheck.Partition, 0, len(all))
-	for key, p := range all {
-		p.States = nil
-		for _, id := range p.Replicas {
-			fault, open := faults[replica{key, id}]
-			if _, answered := reported[int32(id)]; answered && !open {
-				fault = "its log is not open"
-			}
-			p.States = append(p.States, healthcheck.Replica{Broker: id, InSync: slices.Contains(p.ISR, id), Fault: fault})
+	for i := range list {
+		p := reports.Merge(list[i], nil, false)
+		// An operator's reassignment counts as unhealthy, because scripts wait for it with `cluster health --wait`.
+		if p.Lead != nil && p.Lead.Planned && !p.ReplicasChanged {
+			p.Arriving = p.Lead.Arriving
 		}
-		list = append(list, p)
+		list[i], s.ReplicasChanged = p.Partition, s.ReplicasChanged || p.ReplicasChanged
 	}
 	slices.SortFunc(list, func(p, q healthcheck.Partition) int {
 		return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
 	})
-	return list
-}
-
-// deletedPartitions returns the partitions of deleted topics from the brokers' replica reports. It filters them
-// because an older broker may report other partitions as well.
-func deletedPartitions(reported map[int32][]report.PartitionStatus) (list []healthcheck.Partition) {
-	for _, p := range withReplicas(nil, reported) {
-		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, report.DeletedTopics); p.Deleted {
-			list = append(list, p)
-		}
-	}
 	return list
 }

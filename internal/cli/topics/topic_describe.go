@@ -73,6 +73,7 @@ type describedPartition struct {
 	Tier *archivecall.TieredPartition `json:"tiering,omitempty"`
 
 	isMirror bool
+	merged   *healthcheck.Partition // merged is nil unless the brokers were asked about their replicas.
 }
 
 type describedConfig struct {

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
@@ -47,7 +49,7 @@ func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers ka
 	unknown *missingInfo) []ops.Door {
 	open := a.Doors(ctx, adm, brokers)
 	statuses, silent := ops.ReplicaStatuses(ctx, open, namesOf(list))
-	told := indexReplicas(statuses)
+	reports := partitionstate.NewReports(statuses, silent)
 	electable, late := a.electable(ctx, list)
 	unknown.add("the replicas that may be elected", late)
 	live := answering(brokers, silent)
@@ -58,29 +60,11 @@ func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers ka
 			if len(statuses)+len(silent) == 0 {
 				continue // brokers of another make: nobody could tell
 			}
-			p.addReplicas(list[i].Topic, list[i].Durability == pageCacheMode, told)
-			p.addSilence(live, silent)
-			p.Waits = p.judged().Writes()
+			p.addReplicas(list[i].Topic, list[i].Durability == pageCacheMode, reports, live)
 		}
 	}
 	unknown.addReplicas(list, open)
 	return open
-}
-
-// replicaID is one broker's replica of a partition.
-type replicaID struct {
-	topic             string
-	partition, broker int32
-}
-
-func indexReplicas(statuses map[int32][]report.PartitionStatus) map[replicaID]*report.PartitionStatus {
-	all := map[replicaID]*report.PartitionStatus{}
-	for broker, list := range statuses {
-		for i := range list {
-			all[replicaID{list[i].Topic, int32(list[i].Index), broker}] = &list[i]
-		}
-	}
-	return all
 }
 
 // answering are the brokers that are not down: without a controller the metadata goes on
@@ -124,82 +108,54 @@ func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]
 	return all, nil
 }
 
-// addReplicas fills in what each broker says of its own replica, and where it says
-// nothing, what the leader knows. cached: the topic is in page-cache mode.
-func (p *describedPartition) addReplicas(topic string, cached bool, told map[replicaID]*report.PartitionStatus) {
-	find := func(broker int32) *report.PartitionStatus { return told[replicaID{topic, p.Partition, broker}] }
-	leader := find(p.Leader)
-	if leader != nil && !leader.Leading {
-		leader = nil
+// addReplicas fills in the state of the replicas. `live` lists the running brokers.
+func (p *describedPartition) addReplicas(topic string, pageCache bool, reports partitionstate.Reports, live []int32) {
+	listed := *p.judged()
+	listed.TopicPartition = kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(p.Partition)}
+	down := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(live, id) })
+	m := reports.Merge(listed, down, pageCache)
+	p.merged, p.Waits, p.GivenUp = &m.Partition, m.Writes(), m.GivenUp
+	p.MinISR, p.Waiting, p.Suspended, p.RefusesFor = m.MinISR, m.Waiting, m.Suspended, m.RefusesFor
+	if m.Lead != nil {
+		p.isMirror, p.Tier = m.Lead.Mirror, m.Lead.Tier
 	}
-	if leader != nil {
-		p.MinISR, p.Waiting, p.Suspended = leader.MinISR, leader.Waiting, leader.Suspended
-		p.RefusesFor, p.isMirror, p.Tier = display.Clean(leader.RefusesFor), leader.Mirror, leader.Tier
+	if f := m.Forced; f != nil {
+		p.Forced = &forcedRecovery{LeaderEpoch: int32(f.LeaderEpoch), Cut: int64(f.Cut), At: int64(f.At), Reason: f.Reason}
 	}
-	for _, id := range p.Replicas {
-		r := describedReplica{Broker: id, InSync: slices.Contains(p.ISR, id), Durable: -1, End: -1, LastEpoch: -1, HighWatermark: -1}
-		if own := find(id); own != nil {
-			size := own.Bytes
-			r.Durable, r.End, r.HighWatermark, r.Bytes, r.Fault = int64(own.Durable), int64(own.LogEnd), int64(own.HighWatermark), &size, own.Fault
-			r.LastEpoch = int32(own.LastEpoch)
-			p.MinISR = max(p.MinISR, own.MinISR)
-			p.GivenUp = append(p.GivenUp, own.GivenUp...)
-			if f := own.Forced; f != nil && (p.Forced == nil || int32(f.LeaderEpoch) > p.Forced.LeaderEpoch) {
-				p.Forced = &forcedRecovery{LeaderEpoch: int32(f.LeaderEpoch), Cut: int64(f.Cut), At: int64(f.At), Reason: f.Reason}
-			}
-		} else if leader != nil {
-			for _, f := range leader.Followers {
-				if int32(f.Broker) == id {
-					r.Durable, r.End = int64(f.Durable), int64(f.FetchEnd)
-				}
-			}
-		}
-		if r.held = r.Durable; cached {
-			r.held = r.End
-		}
-		if leader != nil && r.held >= 0 {
-			lag := max(0, int64(leader.LogEnd)-r.held)
-			r.Lag = &lag
-			if !r.InSync && lag > 0 && r.Bytes != nil {
-				left := max(0, leader.Bytes-*r.Bytes)
-				r.Left = &left
-			}
-		}
-		p.States = append(p.States, r)
+	for _, x := range m.Details {
+		p.States = append(p.States, describeReplica(x, m.Lead))
 	}
-	p.GivenUp = mergeGivenUp(p.GivenUp)
+}
+
+func describeReplica(x partitionstate.Replica, leader *report.PartitionStatus) describedReplica {
+	r := describedReplica{Broker: int32(x.Broker), InSync: x.InSync, Durable: x.Durable, End: x.Received, held: x.Counted,
+		LastEpoch: -1, HighWatermark: -1, Fault: x.Fault, silent: x.Silent}
+	if own := x.Own; own != nil { // `topic recover` needs the ends that belong to this last epoch.
+		r.Durable, r.End, r.LastEpoch = int64(own.Durable), int64(own.LogEnd), int32(own.LastEpoch)
+		r.HighWatermark, r.Bytes = int64(own.HighWatermark), &own.Bytes
+	}
+	if leader != nil && x.Counted >= 0 {
+		r.Lag = &x.Lacks
+		if !x.InSync && x.Lacks > 0 && x.Own != nil {
+			r.Left = new(max(0, leader.Bytes-x.Own.Bytes))
+		}
+	}
+	if x.Down {
+		r.silent = errDown
+	}
+	if r.silent != nil {
+		r.Unknown = r.silent.Error()
+	}
+	return r
 }
 
 // errDown is what is said of a replica whose broker does not run.
 var errDown = errors.New("the broker is down")
 
-// addSilence says why a broker did not tell of its replica itself.
-func (p *describedPartition) addSilence(live []int32, silent map[int32]error) {
-	for i := range p.States {
-		r := &p.States[i]
-		r.silent = silent[r.Broker]
-		if !slices.Contains(live, r.Broker) {
-			r.silent = errDown
-		}
-		if r.silent != nil {
-			r.Unknown = r.silent.Error()
-		}
-	}
-}
-
-// judged is what a verdict over the partition goes by.
+// judged returns the partition's merged state, or else its metadata.
 func (p *describedPartition) judged() *healthcheck.Partition {
-	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR),
-		MinISR: p.MinISR, Electable: ops.BrokerIDs(p.ELR), Suspended: p.Suspended, RefusesFor: p.RefusesFor, Waiting: p.Waiting}
-	for _, r := range p.States {
-		x := healthcheck.Replica{Broker: kafka.BrokerID(r.Broker), InSync: r.InSync, Down: errors.Is(r.silent, errDown),
-			Silent: r.silent, Fault: display.Clean(r.Fault)}
-		if r.Lag != nil {
-			x.Lacks = *r.Lag
-		}
-		v.States = append(v.States, x)
-	}
-	return v
+	return cmp.Or(p.merged, &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), Epoch: kafka.LeaderEpoch(p.LeaderEpoch),
+		Replicas: ops.BrokerIDs(p.Replicas), ISR: ops.BrokerIDs(p.ISR), Electable: ops.BrokerIDs(p.ELR)})
 }
 
 // copies says how far the replicas are that catch up; empty where none does.

@@ -7,10 +7,24 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
+
+// merge adds the reports to p. They get the ISR and the ELR of the metadata.
+func merge(p *describedPartition, pageCache bool, statuses map[int32][]report.PartitionStatus, silent map[int32]error, live ...int32) {
+	byBroker := map[int32]report.PartitionStatuses{}
+	for id, list := range statuses {
+		for i := range list {
+			list[i].ISR, list[i].Electable = ops.BrokerIDs(p.ISR), ops.BrokerIDs(p.ELR)
+		}
+		byBroker[id] = report.PartitionStatuses{Partitions: list}
+	}
+	p.addReplicas("t", pageCache, partitionstate.NewReports(byBroker, silent), live)
+}
 
 // What a write waits for, from what the brokers say.
 func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
@@ -28,8 +42,8 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 		want     string
 		cells    string
 	}{
-		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0),
-			2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
+		{"all is well", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: {{Topic: "t", Leading: true,
+			Durable: 9, LogEnd: 9}}, 2: status(false, 9, 9, 0), 3: status(false, 9, 9, 0)}, nil, "", "9, 9, 9"},
 		{"one is slow", 1, []int32{1, 2, 3}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 4),
 			2: status(false, 8, 9, 0), 3: status(false, 6, 9, 0)}, nil, "4 writes wait: broker 3 lacks 3 records", "9, 8 -1, 6 -3"},
 		{
@@ -58,12 +72,11 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 			"no leader: writes and reads wait for broker 1 or 2, which may lead", "?, 7, down"},
 	} {
 		p := describedPartition{Leader: c.leader, Replicas: []int32{1, 2, 3}, ISR: c.isr, ELR: c.elr}
-		p.addReplicas("t", false, indexReplicas(c.statuses))
 		live := []int32{1, 2}
 		if c.statuses[3] != nil || c.silent[3] != nil {
 			live = append(live, 3)
 		}
-		p.addSilence(live, c.silent)
+		merge(&p, false, c.statuses, c.silent, live...)
 		var cells []string
 		for _, r := range p.States {
 			cells = append(cells, r.cell())
@@ -83,15 +96,15 @@ func TestDescribe_CatchingUp(t *testing.T) {
 		return []report.PartitionStatus{{Topic: "t", Leading: leading, Durable: end, LogEnd: end, Bytes: size}}
 	}
 	p := describedPartition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}
-	p.addReplicas("t", false, indexReplicas(map[int32][]report.PartitionStatus{1: status(true, 900, 9_000_000),
-		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}))
+	merge(&p, false, map[int32][]report.PartitionStatus{1: status(true, 900, 9_000_000),
+		2: status(false, 800, 8_000_000), 3: status(false, 100, 1_000_000)}, nil, 1, 2, 3)
 	if got, want := p.copies(), "broker 3 is catching up: 800 records and about "+units.Size(8_000_000)+" to go"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	// In page-cache mode what is there counts, and hardly any of it is durable.
 	cached := describedPartition{Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}
-	cached.addReplicas("t", true, indexReplicas(map[int32][]report.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}},
-		2: {{Topic: "t", LogEnd: 880}}}))
+	merge(&cached, true, map[int32][]report.PartitionStatus{1: {{Topic: "t", Leading: true, LogEnd: 900}},
+		2: {{Topic: "t", LogEnd: 880}}}, nil, 1, 2)
 	if one, two := cached.States[0].cell(), cached.States[1].cell(); one != "900" || two != "880 -20" {
 		t.Errorf("page-cache mode: %q and %q", one, two)
 	}
@@ -113,8 +126,7 @@ func TestDescribe_Replicas(t *testing.T) {
 		{Partition: 1, Leader: 2, Replicas: []int32{2, 1}, ISR: []int32{2}, ELR: []int32{1}},
 	}}
 	for i := range topic.Partitions {
-		topic.Partitions[i].addReplicas("t", false, indexReplicas(statuses))
-		topic.Partitions[i].addSilence([]int32{1, 2}, nil)
+		merge(&topic.Partitions[i], false, statuses, nil, 1, 2)
 	}
 	var page strings.Builder
 	a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &page}})}
@@ -141,7 +153,7 @@ func TestDescribe_Replicas(t *testing.T) {
 		t.Logf("the page:\n%s", page.String())
 	}
 	for i := range topic.Partitions {
-		topic.Partitions[i].MinISR = 2
+		topic.Partitions[i].merged.MinISR = 2
 	}
 	if got := topic.warnPromise(); got != "" {
 		t.Errorf("with min.insync.replicas=2: %q", got)

@@ -31,7 +31,17 @@ func InSync[ID ~int32](isr []ID, absent Absent) []ID {
 }
 
 // isAbsent reports whether the replica is known to be unable to store records now.
-func (r Replica) isAbsent() bool { return r.Down || errors.Is(r.Silent, ErrNoAnswer) || r.Fault != "" }
+func (r Replica) isAbsent() bool {
+	return r.Down || errors.Is(r.Silent, ErrNoAnswer) || r.Fault != "" || r.DiskFull
+}
+
+// leaderState returns the state of the leader's replica, which is zero if p.States lacks it.
+func (p *Partition) leaderState() Replica {
+	if at := slices.IndexFunc(p.States, func(r Replica) bool { return r.Broker == p.Leader }); at >= 0 {
+		return p.States[at]
+	}
+	return Replica{}
+}
 
 // Present returns the ISR without the replicas that, according to p.States, cannot store records now.
 func (p *Partition) Present() []kafka.BrokerID {

@@ -273,7 +273,7 @@ func (h *Health) topic(partitions []Partition) {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
 			leaderless = append(leaderless, p.Partition)
 		// The leader cannot store records. The message about its broker explains why.
-		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
+		case (slices.Contains(h.absent, p.Leader) || p.leaderState().isAbsent()) && len(p.ISR) >= p.MinISR:
 			unwritable = append(unwritable, p.Partition)
 		case len(inSync) < p.MinISR:
 			why := belowMinISR(p, inSync)
@@ -281,11 +281,13 @@ func (h *Health) topic(partitions []Partition) {
 			h.Refusing++
 		case p.Suspended:
 			suspended = append(suspended, p.Partition)
-		case isShort && !h.lacksOnlyImpaired(p, inSync):
-			behind = append(behind, p.Partition)
 		// The leader rejects producers because of retention.groups, which its own check already reports.
 		case p.RefusesFor != "":
 			h.Refusing++
+		case p.Refused != "":
+			unwritable = append(unwritable, p.Partition)
+		case isShort && !h.lacksOnlyImpaired(p, inSync):
+			behind = append(behind, p.Partition)
 		}
 		if isShort {
 			h.UnderReplicated++

@@ -93,11 +93,14 @@ type Controller struct {
 // Partition holds the observed state of a partition. Fields that no broker has reported keep their zero values.
 type Partition struct {
 	kafka.TopicPartition
-	Leader        kafka.BrokerID // Leader is kafka.NoBroker if there is none.
+	Leader        kafka.BrokerID    // Leader is kafka.NoBroker if there is none.
+	Epoch         kafka.LeaderEpoch // Epoch is the leader epoch, or -1 if it is unknown.
 	Replicas, ISR []kafka.BrokerID
 	Arriving      []kafka.BrokerID // Arriving lists the replicas that a reassignment is adding as replacements for others.
 	MinISR        int              // MinISR is 0 if unknown.
 	Electable     []kafka.BrokerID // Electable lists the replicas outside the ISR that may become leader.
+	// Refused names the error with which the leader answers a write with acks=all, or is empty.
+	Refused string
 	// RefusesFor describes the group in retention.groups whose unread records make the leader reject producers. It
 	// is empty otherwise.
 	RefusesFor string
@@ -117,6 +120,8 @@ type Replica struct {
 	Down   bool   // Down is true if the replica's broker is not running.
 	Silent error  // Silent explains why the broker did not report the replica's state.
 	Fault  string // Fault explains why the broker does not serve the replica.
+	// DiskFull is true if the broker has less free space than its reserve.
+	DiskFull bool
 }
 
 // partitionsShown is the maximum number of partitions that one message lists.

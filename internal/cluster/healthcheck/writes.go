@@ -9,10 +9,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Writes explains why writes to the partition are waiting or refused. It returns "" if writes succeed, or if no
-// broker has reported the state of its replica.
-func (p *Partition) Writes() string {
-	down := func(r Replica) bool { return r.Down }
+// Stopped explains why the partition acknowledges no writes. It returns "" if it does, or if p.States is empty.
+func (p *Partition) Stopped() string {
+	leader, down := p.leaderState(), func(r Replica) bool { return r.Down }
 	switch {
 	case len(p.States) == 0:
 		return ""
@@ -31,29 +30,39 @@ func (p *Partition) Writes() string {
 	case len(p.ISR) < p.MinISR:
 		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
 			p.describeCauses(func(r Replica) bool { return !r.InSync }))
-	case slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == p.Leader && r.Down }):
+	case leader.Down:
 		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.describeCauses(down)
 	case p.Suspended:
 		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
 			"leader may have been elected%s", p.Leader, p.describeCauses(down))
 	case p.RefusesFor != "":
 		return "writes are refused (NOT_ENOUGH_REPLICAS): a disk is nearly full, and the topic keeps its records for " + p.RefusesFor
+	case leader.isAbsent():
+		return "writes are refused: the leader cannot store records; " + leader.condition()
 	case len(p.Present()) < p.MinISR:
 		return fmt.Sprintf("writes are not acknowledged: %d of the replicas in sync can store them, min.insync.replicas is %d%s",
 			len(p.Present()), p.MinISR, p.describeCauses(Replica.isAbsent))
-	case p.Waiting > 0:
-		slowest := Replica{}
-		for _, r := range p.States {
-			if r.InSync && r.Lacks > slowest.Lacks {
-				slowest = r
-			}
-		}
-		if slowest.Lacks > 0 {
-			return fmt.Sprintf("%s: %s", units.PluralAs(p.Waiting, "write waits", "writes wait"), slowest.condition())
-		}
-		return units.PluralAs(p.Waiting, "write waits", "writes wait")
+	case p.Refused != "":
+		return fmt.Sprintf("writes are refused (%s) by the leader, broker %d", p.Refused, p.Leader)
 	}
 	return ""
+}
+
+// Writes is like Stopped, but also says what pending writes are waiting for.
+func (p *Partition) Writes() string {
+	if text := p.Stopped(); text != "" || p.Waiting == 0 {
+		return text
+	}
+	text, slowest := units.PluralAs(p.Waiting, "write waits", "writes wait"), Replica{}
+	for _, r := range p.States {
+		if r.InSync && r.Lacks > slowest.Lacks {
+			slowest = r
+		}
+	}
+	if slowest.Lacks > 0 {
+		text += ": " + slowest.condition()
+	}
+	return text
 }
 
 // DescribeProblem returns the partition's most important problem, or "". In addition to the problems that Writes
@@ -100,6 +109,8 @@ func (r Replica) condition() string {
 		text += " does not serve it: " + r.Fault
 	case r.Down:
 		text += " is down"
+	case r.DiskFull:
+		text += " has a full disk"
 	case r.Lacks > 0:
 		text += " lacks " + units.Plural(r.Lacks, "record")
 	case r.Silent != nil:

@@ -26,7 +26,7 @@
 //	topic.go          the pages of a topic and of a partition
 //	traffic.go        the charts of a topic's traffic
 //	actions.go        the buttons that lead to changes of a topic
-//	replicas.go       combining the brokers' reports about a partition
+//	replicas.go       the displayed state of a partition and its replicas
 //	write_status.go   what a write waits for, or why writes are refused
 //	replica_chart.go  the chart of a partition's replicas
 //	durability.go     a topic's durability settings, and producers that use acks=0 or acks=1

@@ -38,7 +38,7 @@ func delayText(seconds float64) string {
 }
 
 // brokersText formats broker ids as "broker 1" or "brokers 1, 2 and 3".
-func brokersText(ids []int32) string {
+func brokersText[ID ~int32](ids []ID) string {
 	if len(ids) == 1 {
 		return fmt.Sprint("broker ", ids[0])
 	}

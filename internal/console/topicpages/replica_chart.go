@@ -28,14 +28,13 @@ type replicaBar struct {
 	replica
 	Left                        string
 	InMemory, OnDisk, Committed string
-	Lacks                       int64
 }
 
 // Chart returns the chart of the partition's replicas. It covers only the tail of the log, because the replicas
 // are identical before that.
 func (p *partition) Chart() replicaChart {
 	low, high := p.HighWatermark, p.End
-	for _, x := range p.Replicas {
+	for _, x := range p.Rows {
 		if low == unknown || x.Durable != unknown && x.Durable < low {
 			low = x.Durable
 		}
@@ -46,8 +45,8 @@ func (p *partition) Chart() replicaChart {
 		v.Mark = v.width(v.From, p.HighWatermark)
 	}
 	left := max(v.From, p.committed.start)
-	for _, x := range p.Replicas {
-		v.Lanes = append(v.Lanes, replicaBar{replica: x, Lacks: p.lagOf(x), Left: v.width(v.From, left),
+	for _, x := range p.Rows {
+		v.Lanes = append(v.Lanes, replicaBar{replica: x, Left: v.width(v.From, left),
 			InMemory: v.width(left, x.Received),
 			OnDisk:   v.width(left, x.Durable), Committed: v.width(left, min(x.Durable, p.committed.end))})
 	}

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -20,7 +21,7 @@ import (
 // scene is the reported state of a partition that broker 1 leads in epoch 4, with 100 records on all three brokers.
 type scene struct {
 	m    kmsg.MetadataResponseTopicPartition
-	told reports
+	told brokerResults[report.PartitionStatuses]
 }
 
 func newScene() *scene {
@@ -30,9 +31,22 @@ func newScene() *scene {
 		s.told.byBroker[id] = report.PartitionStatuses{Partitions: []report.PartitionStatus{
 			{Leader: 1, LeaderEpoch: 4, Leading: id == 1, MinISR: 2, HighWatermark: 100, Durable: 100, LogEnd: 100}}}
 	}
+	s.own(1).ISR = ops.BrokerIDs(s.m.ISR)
 	s.own(1).Followers = []report.FollowerStatus{
 		{Broker: 2, FetchEnd: 100, Durable: 100, InSync: true}, {Broker: 3, FetchEnd: 100, Durable: 100, InSync: true}}
 	return s
+}
+
+func (s *scene) partition() partition {
+	return newPartition("", s.m, partitionstate.NewReports(s.told.byBroker, s.told.failed), false)
+}
+
+// shrink removes the brokers above `last` from the leader's ISR.
+func (s *scene) shrink(last int32) {
+	s.own(1).ISR = s.own(1).ISR[:last]
+	for id := last + 1; id <= 3; id++ {
+		s.follower(id).InSync = false
+	}
 }
 
 func (s *scene) own(id int32) *report.PartitionStatus { return &s.told.byBroker[id].Partitions[0] }
@@ -73,19 +87,19 @@ func TestWrites(t *testing.T) {
 			"offset 100 waits for broker 3, which did not"},
 		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.ErrNoAnswer) }, warning, "the next write waits for broker 3"},
 		{"an old follower is not gone", func(s *scene) { s.silence(3, ops.ErrOlderVersion) }, good, "brokers 1, 2 and 3"},
-		{"nobody waits for who is out", func(s *scene) { s.follower(3).InSync = false }, good, "on disk at brokers 1 and 2"},
-		{"but for who joins", func(s *scene) { s.write(); s.follower(3).InSync, s.follower(3).Joining = false, true }, busy,
+		{"nobody waits for who is out", func(s *scene) { s.shrink(2) }, good, "on disk at brokers 1 and 2"},
+		{"but for who joins", func(s *scene) { s.write(); s.shrink(2); s.follower(3).Joining = true }, busy,
 			"broker 3 to copy"},
-		{"too few", func(s *scene) { s.follower(2).InSync, s.follower(3).InSync = false, false }, bad,
+		{"too few", func(s *scene) { s.shrink(1) }, bad,
 			"1 in sync, min.insync.replicas is 2"},
 		{"a full disk", func(s *scene) {
 			s.own(1).Refused = "NOT_ENOUGH_REPLICAS"
 			s.told.byBroker[1] = report.PartitionStatuses{Partitions: s.told.byBroker[1].Partitions, DiskFull: true}
-		}, bad, "the disk of broker 1 is full"},
+		}, bad, "broker 1 has a full disk"},
 		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
 		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
-		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer) }, warning,
-			"broker 1 is the leader, but it does not answer"},
+		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer) }, bad, "broker 1: it does not answer"},
+		{"a slow leader", func(s *scene) { s.silence(1, ops.ErrLate) }, warning, "broker 1 is the leader, but"},
 		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
 			"broker 2 is the leader, but it has not begun"},
 		{"no leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer); s.m.Leader, s.m.ISR = -1, []int32{1} }, bad,
@@ -93,7 +107,7 @@ func TestWrites(t *testing.T) {
 	} {
 		s := newScene()
 		c.change(s)
-		p := newPartition(s.m, s.told)
+		p := s.partition()
 		if got := p.Writes(); got.Tone != c.tone || !strings.Contains(got.Text, c.want) {
 			t.Errorf("%s: %+v, want %q and %q", c.name, got, c.tone, c.want)
 		}
@@ -105,7 +119,7 @@ func TestPartition_IsOfTheLeadersMoment(t *testing.T) {
 	s := newScene()
 	s.own(2).Durable, s.own(2).LogEnd = 90, 90
 	s.silence(3, healthcheck.ErrNoAnswer)
-	for _, x := range newPartition(s.m, s.told).Replicas {
+	for _, x := range s.partition().Rows {
 		if x.Durable != 100 {
 			t.Errorf("broker %d has the durable end %d", x.Broker, x.Durable)
 		}
@@ -118,7 +132,7 @@ func TestPicture_WithoutTheLeader(t *testing.T) {
 	s := newScene()
 	s.silence(1, healthcheck.ErrNoAnswer)
 	s.own(2).HighWatermark, s.own(3).Durable, s.own(3).LogEnd = 98, 102, 102
-	p := newPartition(s.m, s.told)
+	p := s.partition()
 	v := p.Chart()
 	if p.HighWatermark != unknown || v.Mark != "" || v.Lanes[0].Durable != unknown || v.Lanes[0].Committed != "0.00%" {
 		t.Errorf("the leader is drawn as %+v", v)
@@ -139,7 +153,7 @@ func TestPicture_HasEveryEnd(t *testing.T) {
 		s.own(1).HighWatermark, s.own(1).Durable, s.own(1).LogEnd = high, end, end
 		s.follower(2).Durable, s.follower(2).FetchEnd = high, end
 		s.follower(3).Durable, s.follower(3).FetchEnd = max(0, high-some()), high
-		p := newPartition(s.m, s.told)
+		p := s.partition()
 		v := p.Chart()
 		if low := int64(s.follower(3).Durable); v.From > 0 && low < v.From+v.Unit || int64(end) >= v.To {
 			t.Fatalf("the ends from %d to %d are drawn from %d to %d", low, end, v.From, v.To)
@@ -179,7 +193,8 @@ func TestWeakWriters_AreAddedUp(t *testing.T) {
 func TestALateAnswerIsNoSilence(t *testing.T) {
 	for want, err := range map[string]error{"slow": context.DeadlineExceeded, "silent": io.EOF} {
 		why := failureReason(err)
-		x, m := replica{Silent: why}, member{Silent: why}
+		x, m := replica{}, member{Silent: why}
+		x.Silent = why
 		if x.State().Word != want || m.State().Word != want || x.isAbsent() != (want == "silent") {
 			t.Errorf("after %v the replica is %v, and the broker %v", err, x.State(), m.State())
 		}
@@ -201,7 +216,7 @@ func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 
 func TestWrites_NoneIsPromisedToAMirror(t *testing.T) {
 	s := newScene()
-	p := newPartition(s.m, s.told)
+	p := s.partition()
 	p.isMirror = true
 	if got := p.Writes(); !strings.Contains(got.Text, "producers are refused") {
 		t.Errorf("%+v", got)

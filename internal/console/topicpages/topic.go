@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -82,7 +83,7 @@ func showTopic(r *console.Request) error {
 	for i, p := range page.Rows {
 		page.Rows[i].isMirror = page.Link != ""
 		page.Records.add(p.HighWatermark-p.Start, p.HighWatermark != unknown)
-		for _, x := range p.Replicas {
+		for _, x := range p.Rows {
 			page.Bytes.add(x.Bytes, x.Bytes != unknown)
 		}
 	}
@@ -100,20 +101,20 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	if len(t.partitions) == 0 {
 		return nil
 	}
-	var results reports
+	var reports partitionstate.Reports
 	var spans map[topicPartition]offsetRange
 	if r.SeesCluster() {
 		first, last := t.partitions[0].Partition, t.partitions[len(t.partitions)-1].Partition
 		s := report.Selection{Topic: t.name, From: kafka.PartitionIndex(first), Count: int(last-first) + 1}
-		results = queryRoute(ctx, r, replicaBrokers(t.partitions), report.PartitionsRoute.With(s.Query()))
+		results := queryRoute(ctx, r, replicaBrokers(t.partitions), report.PartitionsRoute.With(s.Query()))
+		reports = partitionstate.NewReports(results.byBroker, results.failed)
 	} else {
 		spans = offsetRangesOf(ctx, r, []topic{t})
 	}
 	set, _ := ackSettingsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
-		list[i] = newPartition(m, results)
-		list[i].PageCache = list[i].PageCache || set.Durability == "page-cache"
+		list[i] = newPartition(t.name, m, reports, set.Durability == "page-cache")
 		if s, ok := spans[topicPartition{t.name, m.Partition}]; ok {
 			list[i].Start, list[i].HighWatermark = s.start, s.end
 		}

@@ -12,66 +12,39 @@ import (
 
 // Writes returns a status label that says what a write to the partition waits for, or why writes are refused.
 func (p *partition) Writes() statusLabel {
-	if text := p.forHealthCheck().Writes(); text != "" {
+	if text := p.Stopped(); text != "" {
 		return statusLabel{bad, "stopped", text}
 	}
 	leader := p.leader()
 	switch {
-	case p.Lead == nil && leader.Silent == nil && leader.Durable == unknown && leader.Fault == "":
+	case p.Lead == nil && leader.Silent == nil && leader.Own == nil:
 		return statusLabel{} // No broker was queried for a report.
 	case p.Lead == nil:
-		why := cmp.Or(leader.Fault, "it has not begun to lead yet")
+		why := "it has not begun to lead yet"
 		if leader.Silent != nil {
 			why = leader.Silent.Error()
 		}
 		return statusLabel{warning, "unknown", fmt.Sprintf("broker %d is the leader, but %s", p.Leader, why)}
-	case p.Lead.Refused != "" && leader.diskFull:
-		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): the disk of broker %d is full", p.Lead.Refused, p.Leader)}
-	case p.Lead.Refused != "":
-		why := cmp.Or(leader.Fault, "see the leader's page for its status")
-		return statusLabel{bad, "stopped", fmt.Sprintf("writes are refused (%s): %s", p.Lead.Refused, why)}
 	case p.HighWatermark < p.End:
 		return p.pendingLabel()
 	}
 	return p.idleLabel()
 }
 
-// forHealthCheck converts the partition into the form that the health check uses to decide whether writes are
-// refused. Writes that are merely delayed are explained by pendingLabel.
-func (p *partition) forHealthCheck() *healthcheck.Partition {
-	v := &healthcheck.Partition{Leader: kafka.BrokerID(p.Leader), MinISR: p.MinISR, Electable: p.electable,
-		Suspended: p.Lead != nil && p.Lead.Suspended}
-	if p.Lead != nil {
-		v.RefusesFor = p.Lead.RefusesFor
-	}
-	for _, x := range p.Replicas {
-		id, member := kafka.BrokerID(x.Broker), x.Role == leads || x.Role == inSync
-		if member {
-			v.ISR = append(v.ISR, id)
-		}
-		if x.diskFull && x.Role != leads { // A leader with a full disk reports the refusal itself.
-			x.Fault = cmp.Or(x.Fault, "its disk is full")
-		}
-		v.States = append(v.States, healthcheck.Replica{Broker: id, InSync: member, Lacks: p.lagOf(x), Down: x.Down, Silent: x.Silent,
-			Fault: x.Fault})
-	}
-	return v
-}
-
 func (p *partition) leader() replica {
-	if at := slices.IndexFunc(p.Replicas, func(x replica) bool { return x.Role == leads }); at >= 0 {
-		return p.Replicas[at]
+	if at := slices.IndexFunc(p.Rows, func(x replica) bool { return x.Role == leads }); at >= 0 {
+		return p.Rows[at]
 	}
-	return replica{Durable: unknown}
+	return replica{}
 }
 
 // pendingLabel says which replicas are delaying the oldest unacknowledged record, which is the record at the high
 // watermark.
 func (p *partition) pendingLabel() statusLabel {
-	var silent, copying, syncing []int32
+	var silent, copying, syncing []kafka.BrokerID
 	for _, x := range p.awaited() {
 		switch {
-		case p.effectiveEnd(x) > p.HighWatermark:
+		case x.Counted > p.HighWatermark:
 		case x.isAbsent():
 			silent = append(silent, x.Broker)
 		case x.Received <= p.HighWatermark:
@@ -97,13 +70,13 @@ func (p *partition) pendingLabel() statusLabel {
 
 // idleLabel says what the next write will wait for, when no write is pending.
 func (p *partition) idleLabel() statusLabel {
-	var ids, silent, unable []int32
+	var ids, silent, unable []kafka.BrokerID
 	for _, x := range p.awaited() {
 		ids = append(ids, x.Broker)
 		if x.isAbsent() {
 			silent = append(silent, x.Broker)
 		}
-		if x.diskFull || x.Fault != "" {
+		if x.DiskFull || x.Fault != "" {
 			unable = append(unable, x.Broker)
 		}
 	}

@@ -28,7 +28,7 @@ func readLeaders(ctx context.Context, endpoints []ops.Door, topics []string) (_ 
 	all, _ := ops.ReplicaStatuses(ctx, endpoints, topics) // a broker that does not reply counts as leading no partition
 	found, factors := leaderStatuses{}, map[string]int{}
 	for _, list := range all {
-		for _, p := range list {
+		for _, p := range list.Partitions {
 			factors[p.Topic] = max(factors[p.Topic], len(p.Replicas)-len(p.Arriving))
 			if other, has := found[at(p.Topic, p.Index)]; p.Leading && (!has || other.LeaderEpoch < p.LeaderEpoch) {
 				found[at(p.Topic, p.Index)] = p

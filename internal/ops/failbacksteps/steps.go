@@ -65,7 +65,7 @@ func (w Failback) leaders(ctx context.Context, topics []mirrorcall.Topic) (list 
 	all, _ := ops.ReplicaStatuses(ctx, endpoints, namesOf(topics)) // a broker that does not reply counts as leading no partition
 	found := map[kafka.TopicPartition]report.PartitionStatus{}
 	for _, replicas := range all {
-		for _, p := range replicas {
+		for _, p := range replicas.Partitions {
 			at := kafka.TopicPartition{Topic: p.Topic, Partition: p.Index}
 			if other, has := found[at]; p.Leading && (!has || other.LeaderEpoch < p.LeaderEpoch) {
 				found[at] = p

@@ -29,10 +29,22 @@ func (c *Loopback) Fill(dir string) (free func()) {
 	return func() { set(nil) }
 }
 
+// ReportFull makes a broker's disk report that it has no free space. Writes to it still succeed.
+func (c *Loopback) ReportFull(i int) { c.disks[i].reportsFull.Store(true) }
+
 type disk struct {
 	halfFullFS
-	held sync.Mutex
-	full atomic.Pointer[string]
+	held        sync.Mutex
+	full        atomic.Pointer[string]
+	reportsFull atomic.Bool
+}
+
+// Space implements vfs.FS.
+func (d *disk) Space(name string) (free, total int64, err error) {
+	if free, total, err = d.halfFullFS.Space(name); d.reportsFull.Load() {
+		free = 0
+	}
+	return free, total, err
 }
 
 // OpenFile implements vfs.FS.
