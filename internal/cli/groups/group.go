@@ -224,12 +224,10 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		fmt.Fprintln(out, "Protocol:        classic")
 	}
 	if g.Unread > 0 {
-		fmt.Fprintf(out, "Expired unread:  %s deleted before the group committed that far\n",
-			units.PluralAs(g.Unread, "offset was", "offsets were"))
+		fmt.Fprintf(out, "Expired unread:  %s deleted before the group committed that far\n", units.Plural(g.Unread, "offset"))
 	}
 	if g.Unlisted > 0 {
-		fmt.Fprintf(out, "Not listed:      %s not exist, or that you may not see\n",
-			units.PluralAs(g.Unlisted, "more assigned partition that does", "more assigned partitions that do"))
+		fmt.Fprintf(out, "Not listed:      %s, missing or hidden from you\n", units.Plural(g.Unlisted, "more assigned partition"))
 	}
 	held := blockingTxnsText(g)
 	fmt.Fprint(out, held, pendingText(g), pendingRevocationsText(g))
