@@ -36,6 +36,7 @@ func TestSick_DemoteAndPromoteByHand(t *testing.T) {
 	b.Await("/brokers", "demoted Broker 3 is demoted")
 	b.Await("/brokers/3", "a write takes")
 	b.Await("/topics/orders/partitions", "demoted")
+	b.Await("/topics/orders/partitions/0", "Broker 3 demoted")
 
 	p.run("cluster promote 3").want(t, 0, "broker 3 is promoted")
 	p.settle()

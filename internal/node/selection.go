@@ -50,6 +50,7 @@ func (n *Node) selectedView(s report.Selection) admin.View {
 		return n.viewOfStart()
 	}
 	v := admin.View{Broker: n.dir.Identity().NodeID, Storage: admin.Storage{Full: n.dir.Full()}}
+	v.Demoted = n.quorum.Image().IsDemoted(v.Broker)
 	if s.Topic == report.DeletedTopics {
 		v.Partitions = n.deletedReplicas()
 		return v
