@@ -98,7 +98,6 @@ func (p *pages) editsOf(r *console.Request, e scan.Entry, form editForm) (edits,
 		x.added = append(x.added, scan.Header{Name: fieldOf([]byte(h.Key)), Value: fieldOf(h.Value)})
 		x.Summary = append(x.Summary, "adds the header "+h.Key)
 	}
-	p.checkSchemas(r, &x, e, form.Target.Topic)
 	return x, nil
 }
 
@@ -144,6 +143,9 @@ func (p *pages) checkSchemas(r *console.Request, x *edits, original scan.Entry, 
 		schemaID, _ := decode.IDOf(stored.Data, stored.Header) // A malformed header counts as no id.
 		switch f, isNew := x.replaced[id]; {
 		case stored.Data == nil:
+		case schemaID == schemalookup.ID{} && expected != nil && original.HeaderCount > len(original.Headers):
+			x.Warnings = append(x.Warnings, fmt.Sprintf("the topic has %s, but neither the %s nor the first %d headers have a schema id",
+				expected, id, len(original.Headers)))
 		case schemaID == schemalookup.ID{} && expected != nil:
 			x.Warnings = append(x.Warnings, fmt.Sprintf("the topic has %s, but the %s is not encoded with a schema", expected, id))
 		case schemaID != schemalookup.ID{} && isNew:

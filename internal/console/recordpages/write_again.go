@@ -46,6 +46,7 @@ func (p *pages) proposeCopy(r *console.Request, e row, f copyForm, changes edits
 	if err := cmp.Or(badPartition, badPartitioner); err != nil {
 		return dialog.Proposal{}, err
 	}
+	p.checkSchemas(r, &changes, e.Entry, f.Topic)
 	copied := row{Entry: changes.applyTo(e.Entry)}
 	if _, hasNewKey := changes.replaced[keyID]; partition < 0 && f.Topic == e.Topic && !hasNewKey {
 		partition = e.Partition

@@ -37,6 +37,13 @@ func TestWrite_EncodesWithTheTopicsSchemas(t *testing.T) {
 		}
 	}
 
+	const warning = "the value is not encoded with a schema"
+	f.decoded("/topics/avro/records/0/0/again?plan=1", "Write the record", "!"+warning)
+	f.create("dead", 1)
+	f.want(f.b.Post("/topics/dead/records/write", url.Values{"value": {`{"id": 7}`}}), http.StatusOK, "offset 0")
+	f.decoded("/topics/dead/records/0/0/again?plan=1&to=avro", "subject avro-value", warning)
+	f.page("/topics/dead/records/0/0/again?plan=1", "Write the record", "!"+warning)
+
 	fake.Fail(http.StatusServiceUnavailable)
 	f.page(path, "It is not known whether this topic has a schema")
 	f.want(f.b.Post(path, typed), http.StatusUnprocessableEntity, "Nothing was written", "cannot be encoded")
