@@ -36,6 +36,12 @@ func Pages() console.PageSet {
 	}
 }
 
+type accountPage struct {
+	Topic    string
+	Stages   []stageBar
+	Explains bool // Explains adds what each figure counts and omits.
+}
+
 // showAccount renders a topic's Account tab. The page does not refresh itself, because each load queries every
 // group and the archive's object store.
 func showAccount(r *console.Request) error {
@@ -48,5 +54,6 @@ func showAccount(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	return r.Render(console.Page{Topic: name, Template: "account", Data: chartOf(found)})
+	page := accountPage{Topic: name, Stages: chartOf(found), Explains: r.FormValue("explain") != ""}
+	return r.Render(console.Page{Topic: name, Template: "account", Data: page})
 }

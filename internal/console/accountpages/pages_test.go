@@ -32,6 +32,12 @@ func TestAccount_DrawsWhatAGroupHasRead(t *testing.T) {
 			t.Errorf("no %s in %s", want, page.Body)
 		}
 	}
+	for _, caveat := range []string{"are not records", "counted by Java clients"} {
+		admin.Await("/topics/orders/account?explain=1", caveat)
+		if strings.Contains(page.Text(), caveat) {
+			t.Errorf("the page of figures says %q", caveat)
+		}
+	}
 	if got := admin.Get("/topics/absent/account"); got.Status != http.StatusNotFound {
 		t.Errorf("a topic that does not exist: status %d", got.Status)
 	}

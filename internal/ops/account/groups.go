@@ -169,6 +169,6 @@ func shareStage(group string, positions []lag.PartitionLag) Stage {
 	s.add(Missed, sum{all.Expired, isPartial, all.ExpiredAtMost}, Records, "deleted before they were finished")
 	s.add(Waiting, sum{all.Waiting + all.InFlight + all.Archiving, isPartial, all.WaitingAtMost}, Records,
 		"not finished, also those that a worker holds")
-	s.note("jobs from before the group began, and those that a seek has passed, are in none of these counts")
+	s.noteCaveat("jobs from before the group began, and those that a seek has passed, are in none of these counts")
 	return s
 }

@@ -37,7 +37,7 @@ func logStage(topic string, log []lag.PartitionLag, ledger queryResult[[]report.
 	s.add(Acknowledged, sum{known: ends, isPartial: isPartial}, Offsets, "the leaders' high watermarks")
 	s.add(Deleted, sum{known: starts, isPartial: isPartial}, Offsets, "before the start of each log, as after retention or a trim")
 	s.add(Kept, sum{known: ends - starts, isPartial: isPartial}, Offsets, "from the log starts to the high watermarks")
-	s.note("offsets are not records: transaction markers, aborted records and what compaction has removed count too")
+	s.noteCaveat("offsets are not records: transaction markers, aborted records and what compaction has removed count too")
 	s.add(Losses, s.noteLosses(topic, ledger), Entries, "the loss ledger, by the topic's name")
 	return s
 }

@@ -22,7 +22,7 @@ func producerStages(topic string, report queryResult[drop.Report]) []Stage {
 	if isPartial {
 		own.noteUnknown("the producer errors: %v", report.err)
 	}
-	own.note("producer errors are matched by topic name; not counted: accepted or expired errors, the buffer of a killed client, " +
+	own.noteCaveat("producer errors are matched by topic name; not counted: accepted or expired errors, the buffer of a killed client, " +
 		"and what most clients drop before sending, as after a timeout")
 	for _, problem := range report.value.BlindSpots {
 		own.noteUnknown("%s", problem.String())

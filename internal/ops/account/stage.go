@@ -61,6 +61,8 @@ type Stage struct {
 	Notes   []string `json:"notes,omitempty"`
 	// Unknown describes the information that could not be obtained.
 	Unknown []string `json:"unknown,omitempty"`
+	// Caveat is the one of Notes that holds for every topic, if any.
+	Caveat string `json:"-"`
 }
 
 // Title returns the heading of the stage, sanitized for printing.
@@ -94,6 +96,11 @@ func (s *Stage) addIfAny(outcome Outcome, n sum, unit Unit, restsOn string) {
 }
 
 func (s *Stage) note(format string, args ...any) { s.Notes = withLine(s.Notes, format, args...) }
+
+func (s *Stage) noteCaveat(text string) {
+	s.Caveat = text
+	s.note("%s", text)
+}
 
 func (s *Stage) noteUnknown(format string, args ...any) {
 	s.Unknown = withLine(s.Unknown, format, args...)
