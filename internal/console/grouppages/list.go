@@ -22,7 +22,7 @@ type filter struct {
 
 var filters = []filter{
 	{"", "All", func(*summary) bool { return true }},
-	{"lagging", "Lagging", func(g *summary) bool { return g.LeastLag > 0 }},
+	{"lagging", "Lagging", func(g *summary) bool { return g.LeastLag > 0 && !g.keepsUp }},
 	{"empty", "No members", func(g *summary) bool { return g.Err == nil && g.members == 0 }},
 	{"expired", "Expired unread", func(g *summary) bool { return g.Unread > 0 }},
 	{"share", "Share groups", func(g *summary) bool { return g.IsShare() }},

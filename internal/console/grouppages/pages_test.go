@@ -134,6 +134,21 @@ func oldEventTimes(d fixture) {
 	}
 }
 
+func TestLagging_OmitsAGroupThatKeepsUp(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{})
+	d.topic("t")
+	d.commit("stopped", "t", 4)
+	d.Await("only the stopped group lags", func() bool {
+		written, err := d.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}).First()
+		d.must(err)
+		d.commit("running", "t", written.Offset)
+		d.b.Post("/forget", nil)
+		text := d.b.Get("/groups?show=lagging").Text()
+		return strings.Contains(text, "All 2 Lagging 1") && strings.Contains(text, "stopped Empty")
+	})
+}
+
 func openTransaction(d fixture) {
 	d.topic("held")
 	d.commit("waits", "held", 10)
@@ -147,6 +162,7 @@ func openTransaction(d fixture) {
 	d.commit("marker", "held", 12)
 	d.shows("/group?name=marker", "held /0 12 13 0", "has consumed everything")
 	d.shows("/groups?q=marker", "held 0 – up to date")
+	d.shows("/groups?q=marker&show=lagging", "All 1 Lagging 0")
 }
 
 func expired(d fixture) {

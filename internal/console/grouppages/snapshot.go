@@ -42,6 +42,7 @@ type summary struct {
 	lag.Group
 	members int
 	topics  []string
+	keepsUp bool
 }
 
 // snapshotLimiter throttles how often the group snapshots of all users are reloaded.
@@ -93,10 +94,15 @@ func (p *groupsSnapshot) count(ctx context.Context, s lag.Source, listed []lag.G
 	for i := range p.groups {
 		p.groups[i].Group = listed[i]
 	}
+	// All batches share one timeout, so that the check leaves time to count the lags.
+	checking, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
 	done := 0
 	for piece := range s.LagsInBatches(ctx, lag.Names(listed[:len(p.groups)])) {
+		keepsUp := keepingUp(checking, s, piece)
 		for _, g := range piece {
-			sum := summary{Group: g.WithListing(&listed[done]), members: len(g.Members), topics: slices.Clone(g.Topics())}
+			sum := summary{Group: g.WithListing(&listed[done]), members: len(g.Members), topics: slices.Clone(g.Topics()),
+				keepsUp: keepsUp[g.Group]}
 			if size += g.Size(); size > detailsSizeMax {
 				sum.Offsets, sum.Members = nil, nil
 			}

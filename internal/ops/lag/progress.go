@@ -57,6 +57,29 @@ func (g *Group) OutsideCommit() (ageMs int64, ok bool) {
 	return ageMs, ok
 }
 
+// KeepsUp reports whether every partition with a lag has a consumer, and no record there is known to have waited for
+// longer than the consumer's commit interval explains. It needs FindHistory, but not FindAges.
+func (g *Group) KeepsUp() bool {
+	return !slices.ContainsFunc(g.Offsets, func(p PartitionLag) bool { return p.Lag > 0 && !g.keepsUpIn(p) })
+}
+
+func (g *Group) keepsUpIn(p PartitionLag) bool {
+	if g.IsShare() {
+		return len(g.Members) > 0 && p.Stuck == nil && p.BehindMs != Unknown && p.BehindMs < NormalDelay.Milliseconds()
+	}
+	if g.History == nil || p.Expired() > 0 || p.Member == "" && !g.hasOutsideReader(p) {
+		return false
+	}
+	allowedMs := stallAge.Milliseconds()
+	if p.isMoving() {
+		allowedMs += p.UnchangedMs
+	} else if len(p.progress.Ends) == 0 {
+		return p.UnchangedMs < allowedMs
+	}
+	next := max(p.Committed, p.nextRecord, p.progress.Offset)
+	return !slices.ContainsFunc(p.progress.Ends, func(e clienthistory.EarlierEnd) bool { return e.End > next && e.AgeMs >= allowedMs })
+}
+
 // hasWaited reports whether the committed offset has been unchanged, with a readable record after it, for so long. Many
 // clients never commit past aborted records, so a transactional record does not count.
 func (p PartitionLag) hasWaited(ms int64) bool {
