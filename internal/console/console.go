@@ -17,7 +17,6 @@ import (
 	"holdfast/internal/console/sso"
 	"holdfast/internal/console/web"
 	"holdfast/internal/platform/env"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -165,14 +164,6 @@ func (c *Console) Close() {
 
 // TopicURL returns the URL of a topic's page.
 func TopicURL(name string) string { return "/topics/" + url.PathEscape(name) }
-
-// EmptyTopicAction returns the button that empties a topic, or nil for an internal topic, which cannot be emptied.
-func EmptyTopicAction(name string) []Link {
-	if kafka.IsInternalTopic(name) {
-		return nil
-	}
-	return []Link{{Title: "Empty topic", URL: "/change/empty-topic?topic=" + url.QueryEscape(name), Class: "danger"}}
-}
 
 // GroupURL returns the URL of a group's page. The name goes in the query, because a group may be named "..", which
 // a URL path cannot contain.

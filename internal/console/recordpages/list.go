@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
@@ -149,9 +146,6 @@ func (p *pages) list(r *console.Request) error {
 	if !topic.IsInternal && console.LinkOf(r, topic.Topic) == "" {
 		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write",
 			If: console.AllowedOnTopic(access.Write)}}
-	}
-	if slices.Contains(topic.AuthorizedOperations, kadm.OpDelete) {
-		page.Actions = append(page.Actions, console.EmptyTopicAction(topic.Topic)...)
 	}
 	if data.Search, err = searchOf(r, topic); err != nil {
 		data.Problem, page.Status = new(console.Explain(err)), http.StatusUnprocessableEntity

@@ -3,6 +3,7 @@ package recordpages
 import (
 	"fmt"
 	"time"
+	"unicode/utf8"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/decode/schemalookup"
@@ -75,6 +76,21 @@ func (r row) SameKey() string {
 		return ""
 	}
 	return r.keys.urlWith(recordsURL(r.Topic), "key", typed)
+}
+
+// KeyWidth returns the class of width that the key needs in the list. The widest class in a list sets the width of the
+// column, also when rows are added later (records.css).
+func (r row) KeyWidth() int {
+	length := utf8.RuneCountInString(line(readable(r.Key), 40))
+	if n := numberIn(r.Key); n != nil {
+		length += len(fmt.Sprint(n.Value, " "))
+	}
+	for _, width := range []int{6, 12, 18, 24} {
+		if length <= width {
+			return width
+		}
+	}
+	return 36
 }
 
 // IsData reports whether the row is an application's record, and not a marker or an unreadable batch.

@@ -16,10 +16,12 @@ func (t topic) growAction() []console.Link {
 }
 
 // deleteActions returns the buttons that empty and delete the topic, if the user may do that.
-func (t topic) deleteActions() []console.Link {
+func (t topic) deleteActions() (list []console.Link) {
 	if !t.may(kmsg.ACLOperationDelete) {
 		return nil
 	}
-	return append(console.EmptyTopicAction(t.name),
-		console.Link{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"})
+	if !kafka.IsInternalTopic(t.name) {
+		list = append(list, console.Link{Title: "Empty topic", URL: "/change/empty-topic" + t.query(), Class: "danger"})
+	}
+	return append(list, console.Link{Title: "Delete topic", URL: "/change/delete-topic" + t.query(), Class: "danger"})
 }

@@ -23,6 +23,7 @@
 //	liveness.go       which ISR members are down or unresponsive
 //	list.go           the topic list
 //	list_order.go     sorting the topic list
+//	list_retention.go the cleanup policy and the retention in the topic list
 //	topic.go          the pages of a topic and of a partition
 //	traffic.go        the charts of a topic's traffic
 //	actions.go        the buttons that lead to changes of a topic

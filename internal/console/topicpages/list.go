@@ -45,6 +45,7 @@ type listRow struct {
 	Records, Bytes       sum
 	Stored               sum // Stored is the part of Bytes that is in the store of a tiered topic.
 	State                statusLabel
+	Retention            retention
 	Traffic              *loadmeter.Rates // Traffic is nil if it is unknown.
 }
 
@@ -94,10 +95,15 @@ func showList(r *console.Request) error {
 			newSegment(r, "Not in sync", showUnhealthy, len(kinds[showUnhealthy])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
+	var retentions map[string]retention
+	var queries fanout.Group
+	queries.Go(func() { retentions = retentionsOf(r, names) })
 	page.Rows = listRows(r, shown, live, reassignmentsFor(r), now)
+	queries.Wait()
 	for i := range page.Rows {
 		row, id := &page.Rows[i], kafka.TopicID(shown[i].TopicID)
 		row.Traffic, row.Stored = order.load.OfTopic(id), order.stored[id.String()]
+		row.Retention = retentions[row.Name]
 		row.Bytes.Value += row.Stored.Value
 		row.Bytes.Missing += row.Stored.Missing
 	}

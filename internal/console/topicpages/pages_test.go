@@ -68,6 +68,15 @@ func inBothSizes(t *testing.T, test func(t *testing.T, large bool)) {
 	t.Run("large", func(t *testing.T) { test(t, true) })
 }
 
+func TestList_ShowsTheRetention(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
+	create(t, c, 1, map[string]*string{"retention.ms": new("-1")}, "kept")
+	create(t, c, 1, map[string]*string{"retention.bytes": new("1073741824"), "cleanup.policy": new("compact,delete")}, "capped")
+	create(t, c, 1, map[string]*string{"retention.groups": new("billing")}, "bills")
+	shows(t, c, c.Browser(), "/topics", "kept 1 1 delete forever", "compact,delete 7d or 1.0 GiB", "bills 1 1 delete 7d waits for groups")
+}
+
 func TestOneBroker(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
@@ -87,7 +96,7 @@ func TestOneBroker(t *testing.T) {
 	write(t, hasty, "table", 3)
 
 	shows(t, c, b, "/topics", "1–50 of 51", "many-00", "many-49", "!table")
-	shows(t, c, b, "/topics?page=2", "table 1 1 3 ", "B/s 0 B/s in sync", "!many-")
+	shows(t, c, b, "/topics?page=2", "table 1 1 compact – 3 ", "B/s 0 B/s in sync", "!many-")
 	shows(t, c, b, "/topics?q=ANY-4", "many-40", "many-49", "!many-39")
 	shows(t, c, b, "/topics?show=trouble", "No topic matches")
 
@@ -129,7 +138,7 @@ func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
 	}
 	ann, bob := allow("ann", kadm.NewACLs().Topics("orders")), allow("bob", kadm.NewACLs().Clusters())
 
-	shows(t, c, ann, "/topics", "orders 1 1 7", "!salaries", "!Size", "!B/s")
+	shows(t, c, ann, "/topics", "orders 1 1 ? 7", "!salaries", "!Size", "!B/s")
 	shows(t, c, ann, "/topics/orders", "Records by offsets 7", "Describe permission on the cluster",
 		"!durable ends", "!acks.policy")
 	shows(t, c, ann, "/topics/orders/partitions/0", "High watermark 7", "!Durable end")

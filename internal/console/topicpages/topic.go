@@ -89,7 +89,11 @@ func showTopic(r *console.Request) error {
 	}
 	page.Tier = tierRows(page.Rows...)
 	every := time.Duration(1+len(chosen)/rowsPerSecond) * time.Second
-	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every, Actions: t.growAction()})
+	actions := t.growAction()
+	if !t.may(kmsg.ACLOperationDescribeConfigs) { // This user has no Settings tab, where these buttons belong.
+		actions = append(actions, t.deleteActions()...)
+	}
+	return r.Render(console.Page{Topic: t.name, Template: "topic", Data: page, Live: every, Actions: actions})
 }
 
 // query returns the URL query string that passes the topic's name to other pages.

@@ -222,7 +222,7 @@ func (d daily) addPartitions() {
 func (d daily) emptyTopic() {
 	p := d.admin
 	visit(p, "Topics", "jobs")
-	follow(p, ".tabs a", "Records")
+	follow(p, ".tabs a", "Settings")
 	follow(p, "main a", "Empty topic")
 	p.Await("main", "about 2 records")
 	d.refuseViewer("needs the Delete permission on topic jobs")
