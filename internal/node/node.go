@@ -35,6 +35,7 @@ import (
 	"holdfast/internal/replication/push"
 	"holdfast/internal/security/auditsvc"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/security/certs"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/admin"
@@ -62,6 +63,8 @@ type Options struct {
 	// Secret is what the brokers of the cluster share. The zero one is read from
 	// the file that the settings name, or from UserSecret.
 	Secret auth.Secret
+	// PlainProbes is only for tests. It leaves link probes unencrypted, which saves a TLS handshake in each simulated second.
+	PlainProbes bool
 	// UserSecret is the file that holds the secret of this user's brokers on this
 	// machine; the first broker makes it. Empty: there is none.
 	UserSecret string
@@ -96,6 +99,7 @@ type Node struct {
 	probe      *diskstallsvc.Probe
 	founder    *lifecycle.Founder
 	peers      *peer.Peers
+	encryption seal.Policy
 	fetcher    *fetcher.Fetcher
 	pushes     *push.Streams
 	quorum     *quorum.Quorum

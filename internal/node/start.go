@@ -289,10 +289,12 @@ func (n *Node) build(background context.Context) {
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)
 	}
+	n.requireTLS(n.quorum.Image())
 	n.present.Store(&present{quorum: n.quorum, life: n.life})
 	n.states = &stateLog{n: n, wake: make(chan struct{}, 1)}
 	n.group.Go(func() { n.states.run(background) })
 	n.quorum.Subscribe(func(delta meta.Delta, image *meta.Image) {
+		n.requireTLS(image)
 		n.locateAll(delta, image)
 		n.broker.Changed(delta, image)
 		n.coord.Changed(delta, image)

@@ -72,8 +72,9 @@ func (n *Node) outline(image *meta.Image) admin.View {
 // called while the disk hangs. The method summary adds the peer links and the lag of a demoted broker.
 func (n *Node) facts() brokerfacts.Facts {
 	return brokerfacts.Facts{
-		Machine:        n.o.Config.Machine,
-		AccessSettings: accessSettings(n.o.Config, n.dir.Identity().ClusterID),
+		Machine:           n.o.Config.Machine,
+		AccessSettings:    accessSettings(n.o.Config, n.dir.Identity().ClusterID),
+		UsesLegacyChannel: n.encryption.UsesLegacy(),
 	}
 }
 

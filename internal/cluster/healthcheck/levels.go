@@ -103,6 +103,8 @@ func featuresFromLevel15(level int) []string {
 		return []string{"ACLs for the groups in a token, such as Group:payments, take effect"}
 	case 29:
 		return []string{"the retry of a deleted or compacted batch is recognised also after a restart, and by a new replica"}
+	case 30:
+		return []string{"brokers refuse to encrypt their connections with anything but TLS 1.3"}
 	}
 	return nil
 }

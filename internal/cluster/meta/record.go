@@ -119,7 +119,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelChecksums
+	FeatureLevelMax FeatureLevel = LevelBrokerTLS
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -216,6 +216,10 @@ const LevelGroupACLs FeatureLevel = 28
 // LevelChecksums allows logs to store the checksums of each producer's last batches. An older broker cannot read that producer
 // state, and would forget the producers whose records are deleted.
 const LevelChecksums FeatureLevel = 29
+
+// LevelBrokerTLS makes brokers refuse to encrypt a connection between them with anything but TLS. An older broker has only
+// the legacy channel.
+const LevelBrokerTLS FeatureLevel = 30
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -25,7 +25,7 @@ import (
 type connection struct {
 	l  *link
 	nc net.Conn // to be closed, and for deadlines
-	// stream carries the bytes: nc, and what seals it after the proof.
+	// stream carries the bytes: nc, or what encrypts it.
 	stream net.Conn
 	in     *bufio.Reader // the reader's own
 	self   auth.Identity // as it was proven
@@ -77,6 +77,10 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	}
 	c.self = p.o.Self()
 	hello := auth.Hello{Identity: c.self, Sealed: !p.o.Trusted && !config.IsLoopback(c.nc.RemoteAddr().String())}
+	if p.o.Encryption.PlainProbes && c.l.key.purpose == probing {
+		hello.Sealed = false
+	}
+	hello.TLS = p.o.Encryption.Mode()
 	p.o.Env.Rand.Read(hello.Nonce[:])
 	if p.o.Greets != nil {
 		p.o.Greets(hello.Nonce)
@@ -85,7 +89,8 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	machine := auth.Start(secret, hello, want)
 	var challenge wire.BrokerHelloResponse
 	err := c.ask(wire.KeyBrokerHello, &wire.BrokerHelloRequest{BrokerID: int32(hello.Broker), ClusterID: hello.Cluster,
-		Nonce: hello.Nonce[:], Sealed: hello.Sealed, Founding: int64(hello.Founding), Probe: c.l.key.purpose == probing}, &challenge)
+		Nonce: hello.Nonce[:], Sealed: hello.Sealed, Founding: int64(hello.Founding), Probe: c.l.key.purpose == probing,
+		TLS: hello.TLS.Offers()}, &challenge)
 	if err != nil {
 		return err
 	}
@@ -107,6 +112,7 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	if copy(got.Nonce[:], challenge.Nonce) != len(got.Nonce) || len(challenge.Nonce) != len(got.Nonce) {
 		return auth.ErrProof
 	}
+	got.TLS = auth.OfferOf(challenge.TLS)
 	proof, err := machine.Challenged(got)
 	if err != nil {
 		if refused, ok := errors.AsType[*auth.RefusedError](err); ok && !noticed {
@@ -114,6 +120,21 @@ func (c *connection) prove(want kafka.BrokerID) error {
 		}
 		return err
 	}
+	if machine.NeedsTLS() {
+		stream, binding, err := p.o.Encryption.Client(c.nc)
+		if err == nil {
+			err = c.switchTo(stream)
+		}
+		if err != nil {
+			return err
+		}
+		proof = machine.Bind(binding)
+	}
+	return c.exchangeProofs(machine, proof)
+}
+
+// exchangeProofs is the second half of the handshake.
+func (c *connection) exchangeProofs(machine *auth.Initiator, proof auth.Proof) (err error) {
 	var proven wire.BrokerProofResponse
 	if err := c.ask(wire.KeyBrokerProof, &wire.BrokerProofRequest{Proof: proof[:]}, &proven); err != nil {
 		return err
@@ -129,16 +150,42 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	if c.other, err = machine.Proved(theirs); err != nil {
 		return err
 	}
-	if c.in.Buffered() > 0 { // nothing was asked since
-		return auth.ErrAltered
-	}
+	stream := c.stream
 	if channel := machine.Channel(); channel != nil {
-		c.stream = seal.New(c.nc, channel)
-		c.in.Reset(c.stream)
+		if stream, err = c.l.p.o.Encryption.Legacy(c.nc, channel, c.gone); err != nil {
+			return err
+		}
+	}
+	if err := c.switchTo(stream); err != nil {
+		return err
 	}
 	c.proven = c.ticks.Now()
 	c.heard.Store(c.proven)
 	return c.nc.SetDeadline(time.Time{})
+}
+
+// switchTo continues the connection on another stream, between a response and the next request.
+func (c *connection) switchTo(stream net.Conn) error {
+	if c.in.Buffered() > 0 { // nothing was asked since
+		return auth.ErrAltered
+	}
+	c.stream = stream
+	c.in.Reset(stream)
+	return nil
+}
+
+// isOutdated reports whether the next request needs a new connection: what was proven is not true any more, or the keys
+// should be replaced and no request would be lost by that.
+func (c *connection) isOutdated() bool {
+	if c.self != c.l.p.o.Self() {
+		return true
+	}
+	if !seal.NeedsRenewal(c.stream) {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.mu.waiting) == 0
 }
 
 // refusal is the error that the other side has answered with.

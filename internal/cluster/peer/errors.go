@@ -23,7 +23,7 @@ var (
 	ErrSelf = errors.New("it is this broker")
 
 	errSilent   = errors.New("no answer, and no other data either")
-	errIdentity = errors.New("this broker's identity has changed")
+	errOutdated = errors.New("this broker's identity has changed, or the connection needs new keys")
 )
 
 // UnreachableError says that no connection could be made. Nothing was sent.

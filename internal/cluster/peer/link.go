@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 )
 
 const (
@@ -224,7 +225,7 @@ func (l *link) open(address string, guessed bool) (*connection, error) {
 	}
 	if err != nil {
 		l.current.Store(nil)
-		_ = nc.Close()
+		c.fail(err)
 		p.unlearn(l.key.broker, address, err)
 		if refused, ok := errors.AsType[*auth.RefusedError](err); ok && refused.Founding.Number() > c.self.Founding.Number() && p.o.LeftBehind != nil {
 			p.o.LeftBehind(address, refused)
@@ -236,7 +237,8 @@ func (l *link) open(address string, guessed bool) (*connection, error) {
 		p.o.Met(c.other.Broker)
 	}
 	if p.learn(c.other.Broker, address, guessed) {
-		p.o.Log.Info("connected to a broker", "broker", c.other.Broker, "address", address, "sealed", c.stream != c.nc)
+		p.o.Log.Info("connected to a broker", "broker", c.other.Broker, "address", address, "sealed", c.stream != c.nc,
+			"encryption", seal.Encryption(c.stream))
 	}
 	return c, nil
 }
@@ -273,8 +275,8 @@ func (l *link) serve(ctx context.Context, c *connection, first *exchange) {
 				more = false
 			}
 		}
-		if c.self != l.p.o.Self() { // what was proven is not true any more
-			c.fail(errIdentity)
+		if c.isOutdated() {
+			c.fail(errOutdated)
 			l.requeue(list)
 			return
 		}
@@ -297,7 +299,7 @@ func (l *link) sendHere(e *exchange) bool {
 		return false
 	}
 	defer func() { <-l.turn }()
-	if c.failure() != nil || c.self != l.p.o.Self() {
+	if c.failure() != nil || c.isOutdated() {
 		return false
 	}
 	one := [1]*exchange{e}
@@ -329,7 +331,7 @@ const (
 func (l *link) afterLoss(ctx context.Context, old *connection) (next *connection) {
 	l.current.Store(nil)
 	err := old.failure()
-	if ctx.Err() != nil || errors.Is(err, errIdentity) {
+	if ctx.Err() != nil || errors.Is(err, errOutdated) {
 		return nil
 	}
 	l.p.troubled(old.other.Broker)

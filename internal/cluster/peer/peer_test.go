@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
 )
@@ -36,6 +37,7 @@ type node struct {
 	secret auth.Secret
 	// trusted is broker.network.trusted; it is read when something is opened.
 	trusted bool
+	policy  seal.Policy
 	server  *server.Server
 	peers   *peer.Peers
 	// snapshot answers every pull.
@@ -97,7 +99,7 @@ func startOn(t *testing.T, network *env.Test, id kafka.BrokerID, cluster kafka.C
 	n.ground = network.Host(n.host, uint64(id)+100)
 	n.listen()
 	n.peers = peer.New(peer.Options{Env: n.ground.Env, Log: quiet(), Secret: func() auth.Secret { return secret },
-		Self: n.self, Trusted: trusted,
+		Self: n.self, Trusted: trusted, Encryption: &n.policy,
 		Epoch: func(kafka.BrokerID) kafka.BrokerEpoch { n.mu.Lock(); defer n.mu.Unlock(); return n.epoch },
 		Lost:  func(l peer.Loss) { n.mu.Lock(); n.lost = append(n.lost, l); n.mu.Unlock() }})
 	t.Cleanup(n.stop)
@@ -107,7 +109,7 @@ func startOn(t *testing.T, network *env.Test, id kafka.BrokerID, cluster kafka.C
 func quiet() *slog.Logger { return slog.New(slog.NewTextHandler(io.Discard, nil)) }
 
 func (n *node) listen() {
-	door := api.NewDoor(api.DoorOptions{Proven: func(id kafka.BrokerID) { n.peers.Heard(id) }, Self: n.self,
+	door := api.NewDoor(api.DoorOptions{Proven: func(id kafka.BrokerID) { n.peers.Heard(id) }, Self: n.self, Encryption: &n.policy,
 		Secret: func() auth.Secret { return n.secret }, Trusted: n.trusted, Rand: n.ground.Rand, Log: quiet(), Services: api.Services{
 			Probe: func(from auth.Identity, q *wire.FoundingProbeRequest) *wire.FoundingProbeResponse {
 				out := wire.NewFoundingProbeResponse()

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 )
 
 // Purpose keeps apart what must not wait for each other: a connection answers in
@@ -69,6 +70,8 @@ type Options struct {
 	Self func() auth.Identity
 	// Trusted speaks plainly with brokers of other machines if they do so too.
 	Trusted bool
+	// Encryption is shared with the connections that this broker accepts. nil: a zero Policy.
+	Encryption *seal.Policy
 	// Epoch is the broker epoch that the metadata here gives a broker; nil: unknown.
 	// It never waits.
 	Epoch func(kafka.BrokerID) kafka.BrokerEpoch

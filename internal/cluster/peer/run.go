@@ -1,16 +1,19 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/auth/seal"
 )
 
 // New makes no connection yet. Close ends them all.
 func New(o Options) *Peers {
+	o.Encryption = cmp.Or(o.Encryption, new(seal.Policy))
 	p := &Peers{o: o}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.mu.links = make(map[linkKey]*link)

@@ -124,6 +124,7 @@ func TestPeers_ARelayTalksNobodyIntoPlainWords(t *testing.T) {
 	for _, trusted := range [][2]bool{{false, false}, {true, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, r := between(t, trusted)
+			a.policy.WithoutTLS = true
 			changed := 0
 			r.set(func(_ kafka.BrokerID, sent []byte) []byte {
 				hello := binary.BigEndian.Uint16(sent[4:]) == uint16(wire.KeyBrokerHello)
@@ -150,6 +151,7 @@ func TestPeers_NothingSlipsInBehindTheProof(t *testing.T) {
 	for _, trusted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, r := between(t, [2]bool{trusted, trusted})
+			a.policy.WithoutTLS = true // With TLS, the proof is encrypted too.
 			r.set(func(_ kafka.BrokerID, sent []byte) []byte {
 				if binary.BigEndian.Uint16(sent[4:]) != uint16(wire.KeyBrokerProof) {
 					return sent

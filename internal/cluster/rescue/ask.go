@@ -88,7 +88,7 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 		a.State, a.Founding = survivor.Recovered, refused.Founding
 	case isRefusal && refused.Code == kafka.ErrSaslAuthenticationFailed:
 		a.State = survivor.Locked
-	case isRefusal && refused.Code == kafka.ErrInconsistentClusterID && !isForeign(refused, id.ClusterID):
+	case isRefusal && refused.Code != auth.ErrLeftBehind && !isForeign(refused, id.ClusterID): // An unknown refusal counts, too.
 		a.State, a.Reason = survivor.Refuses, refused.Reason
 	case err == nil && who.State.ClusterID == id.ClusterID:
 		voter := quorum.Voter{Node: kafka.BrokerID(who.State.BrokerID), Directory: who.State.DirectoryID}

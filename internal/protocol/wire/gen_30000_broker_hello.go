@@ -15,6 +15,7 @@ type BrokerHelloRequest struct {
 	ClusterID [16]byte
 	Sealed    bool
 	Probe     bool // tag 1
+	TLS       bool // tag 2
 }
 
 // NewBrokerHelloRequest returns the defaults.
@@ -69,6 +70,9 @@ func (v *BrokerHelloRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 1:
 			v.Probe = r.Bool()
 			r.CloseTag(rest)
+		case 2:
+			v.TLS = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -92,6 +96,10 @@ func (v *BrokerHelloRequest) append(dst []byte, version int16, flex bool) []byte
 	if hasProbe {
 		n++
 	}
+	hasTLS := v.TLS
+	if hasTLS {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasFounding {
 		dst = append(dst, 0)
@@ -103,6 +111,12 @@ func (v *BrokerHelloRequest) append(dst []byte, version int16, flex bool) []byte
 		dst = append(dst, 1)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.Probe)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTLS {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TLS)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -119,6 +133,7 @@ type BrokerHelloResponse struct {
 	ErrorCode    int16
 	ClusterID    [16]byte
 	Sealed       bool
+	TLS          bool // tag 2
 }
 
 // NewBrokerHelloResponse returns the defaults.
@@ -176,6 +191,9 @@ func (v *BrokerHelloResponse) decode(r *bin.Reader, version int16, flex bool) {
 		case 1:
 			v.Notice = r.Bytes(flex)
 			r.CloseTag(rest)
+		case 2:
+			v.TLS = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -202,6 +220,10 @@ func (v *BrokerHelloResponse) append(dst []byte, version int16, flex bool) []byt
 	if hasNotice {
 		n++
 	}
+	hasTLS := v.TLS
+	if hasTLS {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasFounding {
 		dst = append(dst, 0)
@@ -213,6 +235,12 @@ func (v *BrokerHelloResponse) append(dst []byte, version int16, flex bool) []byt
 		dst = append(dst, 1)
 		mark := len(dst)
 		dst = bin.AppendBytes(dst, v.Notice, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTLS {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TLS)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

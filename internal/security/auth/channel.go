@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/platform/invariant"
 )
 
-// A sealed connection is a row of chunks in each direction:
+// This file is the legacy channel, for brokers of releases without TLS. It is a row of chunks in each direction:
 //
 //	length   4 bytes, big endian: how much follows, 17 to ChunkMax + 16
 //	sealed   AES-256-GCM of 1 to ChunkMax bytes, with its tag of 16 at the end

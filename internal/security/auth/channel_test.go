@@ -138,7 +138,7 @@ func TestChannel_ARelayChangesNothing(t *testing.T) {
 // TestChannel_IsThereWhenOneSideWantsIt goes through the whole handshake.
 func TestChannel_IsThereWhenOneSideWantsIt(t *testing.T) {
 	for _, wish := range [][2]bool{{false, false}, {false, true}, {true, false}, {true, true}} {
-		hello := Hello{Identity{Broker: 1, Cluster: cluster}, nonceOf(1), wish[0]}
+		hello := Hello{Identity{Broker: 1, Cluster: cluster}, nonceOf(1), wish[0], TLSUnsupported}
 		challenge := Challenge{Identity: Identity{Broker: 2, Cluster: cluster}, Nonce: nonceOf(2), Sealed: wish[1]}
 		i := Start(secret, hello, 2)
 		r, err := Answer(secret, challenge, hello)

@@ -1,24 +1,24 @@
 // Package auth is the mutual proof by which a client connection becomes a broker
-// connection, and the channel that protects what is said afterwards: both sides know
-// one secret, and neither ever sends it.
+// connection: both sides know one secret, and neither ever sends it.
 //
 // It is pure: messages in, messages out; who calls it brings the nonces and carries
 // the bytes (package seal). The proof alone protects nothing that follows: a relay
-// that passes it on could change every later byte. So there is a channel unless both
+// that passes it on could change every later byte. So there is encryption unless both
 // sides say that they need none (docs/internals/decisions/0005-broker-connections.md).
 //
-//	initiator                                   responder
-//	Hello{broker, cluster, nonce, sealed} ->
-//	                                     <-     Challenge{broker, cluster, listener, nonce, sealed}
-//	Proof (role initiator)               ->     verified first
-//	verified                             <-     Proof (role responder)
-//	Channel, if one of them wants it     <->    Channel
+//	initiator                                      responder
+//	Hello{broker, cluster, nonce, sealed, TLS} ->
+//	                                           <-  Challenge{broker, cluster, listener, nonce, sealed, TLS}
+//	TLS, if one wants it sealed and both offer <-> TLS
+//	Proof (role initiator)                     ->  verified first
+//	verified                                   <-  Proof (role responder)
+//	legacy Channel, if sealed without TLS      <-> Channel
 //
 // Invariants
 //
 //  1. A proof covers the role, both nonces, both broker ids, both cluster ids, the
-//     name of the listener and who wants a channel: none of it can be exchanged for
-//     another. The keys of the channel come from the same, and from the secret.
+//     name of the listener, who wants encryption and the TLS session: none of it can be exchanged for
+//     another. The keys of the legacy channel come from the same, and from the secret.
 //  2. The initiator proves itself first. Nobody makes the responder compute
 //     anything that is of use on another connection.
 //     A founding of the cluster that is no longer the first one is among it.

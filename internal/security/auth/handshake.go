@@ -14,6 +14,7 @@ type Hello struct {
 	Nonce Nonce // never used before
 	// Sealed: the initiator says nothing plainly on this connection.
 	Sealed bool
+	TLS    TLSMode
 }
 
 // Challenge answers a Hello.
@@ -23,6 +24,7 @@ type Challenge struct {
 	Nonce    Nonce  // never used before
 	// Sealed: the responder says nothing plainly on this connection.
 	Sealed bool
+	TLS    TLSMode
 }
 
 // ErrSameID is the code of a refusal because both sides have one broker id.
@@ -57,10 +59,11 @@ var ErrProof = &RefusedError{Code: kafka.ErrSaslAuthenticationFailed,
 	Reason: "authentication failed: the other side has a different broker secret, or is not the broker that it claims to be"}
 
 // Initiator is the side that has connected. It is used once: Start, Challenged,
-// Proved.
+// Bind if it NeedsTLS, Proved.
 type Initiator struct {
 	signing
 	want kafka.BrokerID
+	mode TLSMode
 }
 
 // signing is what both machines are made of.
@@ -80,7 +83,7 @@ func (s *signing) verify(r role, p Proof) bool {
 func (s *signing) channel(own, other role) *Channel {
 	invariant.Check(s.state == accepted, "a channel to somebody who has proved nothing")
 	s.state = over
-	if s.t.sealed == [2]bool{} {
+	if s.t.tls || !s.t.isEncrypted() {
 		return nil
 	}
 	return &Channel{out: newLane(s.t.key(s.secret, own)), in: newLane(s.t.key(s.secret, other))}
@@ -92,6 +95,7 @@ type state uint8
 const (
 	fresh state = iota
 	greeted
+	unbound // TLS is agreed on, and has not begun
 	proven
 	accepted // the other side has proved itself
 	over
@@ -100,13 +104,13 @@ const (
 // Start begins a handshake by sending own to the broker want, or to any when want
 // is NoBroker.
 func Start(secret Secret, own Hello, want kafka.BrokerID) *Initiator {
-	i := &Initiator{signing: signing{secret: secret, state: greeted, prove: transcript.prove}, want: want}
+	i := &Initiator{signing: signing{secret: secret, state: greeted, prove: transcript.prove}, want: want, mode: own.TLS}
 	i.t.initiator, i.t.nonces[0], i.t.sealed[0] = own.Identity, own.Nonce, own.Sealed
 	return i
 }
 
-// Challenged takes the responder's answer and returns the proof to send. The error
-// is a *RefusedError: nothing is to be sent.
+// Challenged takes the responder's answer and returns the proof to send, which is zero if it NeedsTLS.
+// The error is a *RefusedError: nothing is to be sent.
 func (i *Initiator) Challenged(c Challenge) (Proof, error) {
 	if i.state != greeted {
 		return Proof{}, refuse(kafka.ErrInvalidRequest, "a challenge out of turn")
@@ -132,6 +136,13 @@ func (i *Initiator) Challenged(c Challenge) (Proof, error) {
 		return Proof{}, err
 	}
 	i.t.responder, i.t.nonces[1], i.t.sealed[1], i.t.listener = c.Identity, c.Nonce, c.Sealed, c.Listener
+	if !i.chooseEncryption(i.mode, c.TLS) {
+		// Not the code that Answer uses: an outdated broker at a bootstrap address must not keep this one from starting.
+		return Proof{}, refuseLegacy(kafka.ErrUnsupportedVersion, self.Broker)
+	}
+	if i.NeedsTLS() {
+		return Proof{}, nil
+	}
 	i.state = proven
 	return i.prove(i.t, i.secret, roleInitiator), nil
 }
@@ -148,10 +159,10 @@ func (i *Initiator) Proved(p Proof) (Identity, error) {
 }
 
 // Channel is what everything after the responder's proof goes through, nil when
-// both sides speak plainly. It is asked for once, after Proved has succeeded.
+// both sides speak plainly or use TLS. It is asked for once, after Proved has succeeded.
 func (i *Initiator) Channel() *Channel { return i.channel(roleInitiator, roleResponder) }
 
-// Responder is the side that was connected to. It is used once: Answer, Proved.
+// Responder is the side that was connected to. It is used once: Answer, Bind if it NeedsTLS, Proved.
 type Responder struct{ signing }
 
 // Answer takes a Hello and answers it with own. The error is a *RefusedError: own is
@@ -176,6 +187,10 @@ func Answer(secret Secret, own Challenge, h Hello) (*Responder, error) {
 	}
 	r := &Responder{signing{secret: secret, state: greeted, prove: transcript.prove}}
 	r.t = transcript{initiator: h.Identity, responder: self, nonces: [2]Nonce{h.Nonce, own.Nonce}, sealed: [2]bool{h.Sealed, own.Sealed}, listener: own.Listener}
+	if !r.chooseEncryption(own.TLS, h.TLS) {
+		// The `cluster recover` of earlier releases takes this code for a running cluster, and an unknown one for a dead cluster.
+		return nil, refuseLegacy(kafka.ErrInconsistentClusterID, self.Broker)
+	}
 	return r, nil
 }
 
@@ -199,7 +214,7 @@ func (r *Responder) Proved(p Proof) (Identity, Proof, error) {
 }
 
 // Channel is what everything after the responder's proof goes through, nil when
-// both sides speak plainly. It is asked for once, after Proved has succeeded.
+// both sides speak plainly or use TLS. It is asked for once, after Proved has succeeded.
 func (r *Responder) Channel() *Channel { return r.channel(roleResponder, roleInitiator) }
 
 // foreign reports whether two brokers belong to different clusters. One that

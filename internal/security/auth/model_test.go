@@ -13,6 +13,9 @@ package auth
 // connections sealed and broker 2 does not; the attacker says so, or the opposite of
 // those who connect, or of those who are connected to.
 //
+// With TLS, the attacker either passes the TLS handshakes on, so that honest sessions share
+// a binding, or ends TLS itself, so that each has its own.
+//
 // A responder may accept broker X only if X has signed this transcript; an
 // initiator may accept broker Y only if Y has accepted this transcript.
 
@@ -33,6 +36,16 @@ type protocol struct {
 	eager bool
 	// lies is of whose wishes the attacker says the opposite; 0: of nobody's.
 	lies role
+	tls  TLSMode
+	// endsTLS: the attacker has a TLS session of its own with each honest session.
+	endsTLS bool
+}
+
+func (p protocol) binding(session int) Binding {
+	if p.endsTLS {
+		return Binding{1, byte(session)}
+	}
+	return Binding{2}
 }
 
 // session is one honest end of a connection.
@@ -68,6 +81,19 @@ func (w *world) clone() *world {
 	return next
 }
 
+// rewind undoes a move of session i in a clone of `to`. Most moves are refused, and a new clone for each would cost more.
+func (w *world) rewind(to *world, i int) {
+	w.nonces, w.proofs, w.trace = w.nonces[:len(to.nonces)], w.proofs[:len(to.proofs)], w.trace[:len(to.trace)]
+	s, own := to.sessions[i], w.sessions[i]
+	if s.initiator != nil {
+		*own.initiator, s.initiator = *s.initiator, own.initiator
+	}
+	if s.responder != nil {
+		*own.responder, s.responder = *s.responder, own.responder
+	}
+	w.sessions[i] = s
+}
+
 var (
 	secret    = Secret{key: []byte("0123456789abcdef0123456789abcdef")}
 	cluster   = kafka.ClusterID{1}
@@ -90,8 +116,9 @@ func attack(p protocol, w *world, states *int) error {
 		case s.responder != nil || s.stage < 2:
 			moves = responderMoves(p, w, i, s)
 		}
+		next := w.clone()
 		for _, move := range moves {
-			next := w.clone()
+			next.rewind(w, i)
 			if err := move(next); err != nil {
 				return err
 			}
@@ -123,7 +150,7 @@ func initiatorMoves(p protocol, w *world, i int, s session) (moves []func(*world
 			for _, nonce := range w.nonces {
 				for _, listener := range listeners {
 					c := Challenge{Identity: Identity{Broker: id, Cluster: cluster}, Listener: listener, Nonce: nonce, Sealed: wantsSealed(id) != (p.lies == roleResponder)}
-					moves = append(moves, func(n *world) error { return challenge(n, i, c) })
+					moves = append(moves, func(n *world) error { return challenge(p, n, i, c) })
 				}
 			}
 		}
@@ -150,11 +177,15 @@ func initiatorMoves(p protocol, w *world, i int, s session) (moves []func(*world
 	return moves
 }
 
-func challenge(n *world, i int, c Challenge) error {
+func challenge(p protocol, n *world, i int, c Challenge) error {
+	c.TLS = p.tls
 	me := &n.sessions[i]
 	proof, err := me.initiator.Challenged(c)
 	if err != nil {
 		return nil
+	}
+	if me.initiator.NeedsTLS() {
+		proof = me.initiator.Bind(p.binding(i))
 	}
 	t := me.initiator.t
 	me.stage, me.signed = 2, &t
@@ -169,7 +200,8 @@ func responderMoves(p protocol, w *world, i int, s session) (moves []func(*world
 		for id := kafka.BrokerID(1); id <= 3; id++ {
 			for _, nonce := range w.nonces {
 				moves = append(moves, func(n *world) error {
-					return greet(p, n, i, Hello{Identity{Broker: id, Cluster: cluster}, nonce, wantsSealed(id) != (p.lies == roleInitiator)})
+					sealed := wantsSealed(id) != (p.lies == roleInitiator)
+					return greet(p, n, i, Hello{Identity{Broker: id, Cluster: cluster}, nonce, sealed, p.tls})
 				})
 			}
 		}
@@ -200,9 +232,13 @@ func responderMoves(p protocol, w *world, i int, s session) (moves []func(*world
 func greet(p protocol, n *world, i int, h Hello) error {
 	me := &n.sessions[i]
 	c := Challenge{Identity: Identity{Broker: me.self, Cluster: cluster}, Listener: listeners[0], Nonce: nonceOf(10 + i), Sealed: wantsSealed(me.self)}
+	c.TLS = p.tls
 	r, err := Answer(secret, c, h)
 	if err != nil {
 		return nil
+	}
+	if r.NeedsTLS() {
+		r.Bind(p.binding(i))
 	}
 	r.prove = p.prove
 	me.responder, me.stage = r, 1
@@ -222,24 +258,46 @@ func violation(w *world, format string, args ...any) error {
 	return fmt.Errorf("%s", text)
 }
 
+// remembered computes each proof once. The model has only one secret.
+func remembered(prove func(transcript, Secret, role) Proof) func(transcript, Secret, role) Proof {
+	known := map[role]map[transcript]Proof{roleInitiator: {}, roleResponder: {}}
+	return func(t transcript, s Secret, r role) Proof {
+		proof, ok := known[r][t]
+		if !ok {
+			proof = prove(t, s, r)
+			known[r][t] = proof
+		}
+		return proof
+	}
+}
+
 // attackAll tries every cast with an honest attacker, and one of them with lies.
 func attackAll(p protocol) (states int, err error) {
 	if p.prove == nil {
 		p.prove = transcript.prove
 	}
+	p.prove = remembered(p.prove)
 	for _, play := range []struct {
-		cast []kafka.BrokerID // negative: is connected to
-		lies role
-	}{{[]kafka.BrokerID{1, -1, -2}, 0}, {[]kafka.BrokerID{1, 2, -1}, 0}, {[]kafka.BrokerID{1, 2, -2}, 0},
-		{[]kafka.BrokerID{1, 2, -2}, roleInitiator}, {[]kafka.BrokerID{1, 2, -2}, roleResponder}} {
-		p.lies = play.lies
+		cast    []kafka.BrokerID // negative: is connected to
+		lies    role
+		tls     TLSMode
+		endsTLS bool
+	}{
+		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired, endsTLS: true},
+		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired},
+		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired, lies: roleInitiator},
+		{cast: []kafka.BrokerID{2, -1}, tls: TLSRequired, lies: roleResponder},
+		{cast: []kafka.BrokerID{1, -1, -2}}, {cast: []kafka.BrokerID{1, 2, -1}}, {cast: []kafka.BrokerID{1, 2, -2}},
+		{cast: []kafka.BrokerID{1, 2, -2}, lies: roleInitiator}, {cast: []kafka.BrokerID{1, 2, -2}, lies: roleResponder},
+	} {
+		p.lies, p.tls, p.endsTLS = play.lies, play.tls, play.endsTLS
 		w := &world{nonces: []Nonce{nonceOf(99)}, proofs: []Proof{{}}}
 		for i, id := range play.cast {
 			if id < 0 {
 				w.sessions = append(w.sessions, session{self: -id})
 				continue
 			}
-			hello := Hello{Identity{Broker: id, Cluster: cluster}, nonceOf(10 + i), wantsSealed(id)}
+			hello := Hello{Identity{Broker: id, Cluster: cluster}, nonceOf(10 + i), wantsSealed(id), p.tls}
 			m := Start(secret, hello, kafka.NoBroker)
 			m.prove = p.prove
 			w.sessions = append(w.sessions, session{self: id, initiator: m, stage: 1})
@@ -273,6 +331,7 @@ func TestHandshake_NobodyIsMistaken(t *testing.T) {
 		"the listener is not covered":          forget(func(x *transcript) { x.listener = "" }),
 		"the initiator's wish is not covered":  forget(func(x *transcript) { x.sealed[0] = false }),
 		"the responder's wish is not covered":  forget(func(x *transcript) { x.sealed[1] = false }),
+		"the TLS session is not covered":       forget(func(x *transcript) { x.binding = Binding{} }),
 		"the responder proves itself first":    {eager: true},
 	}
 	for _, name := range slices.Sorted(maps.Keys(mutants)) {

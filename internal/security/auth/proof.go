@@ -30,13 +30,20 @@ const context = "holdfast broker connection, version 2"
 // founded anew. What others sign stays as it was, so that older versions understand it.
 const contextFounded = "holdfast broker connection, version 3"
 
+// contextTLS and the Binding come before all that inside TLS.
+const contextTLS = "holdfast broker connection inside TLS, version 1\x00"
+
 // transcript is what both sides know of one connection.
 type transcript struct {
 	initiator, responder Identity
 	nonces               [2]Nonce // the initiator's, the responder's
 	sealed               [2]bool  // who of them wants it
 	listener             string
+	tls                  bool
+	binding              Binding
 }
+
+func (t transcript) isEncrypted() bool { return t.sealed != [2]bool{} }
 
 // prove signs the transcript.
 func (t transcript) prove(s Secret, r role) Proof {
@@ -49,6 +56,9 @@ func (t transcript) prove(s Secret, r role) Proof {
 // its length before it, so that no two transcripts are the same bytes.
 func (t transcript) bytes(r role) []byte {
 	b := make([]byte, 0, 256)
+	if t.tls {
+		b = append(append(b, contextTLS...), t.binding[:]...)
+	}
 	if founding := t.founding(); founding != 0 {
 		b = append(b, contextFounded...)
 		b = binary.BigEndian.AppendUint64(b, uint64(founding))

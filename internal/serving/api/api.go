@@ -98,18 +98,18 @@ type Conn struct {
 	asked     bool
 	handshake *auth.Responder
 	probes    bool // a broker only tries its link with this connection
-	channel   *auth.Channel
-	sealed    bool         // it is a broker's, and encrypted
+	encrypt   func(net.Conn) (net.Conn, error)
+	sealed    bool         // it is encrypted, and a broker's or about to prove that
 	guest     *ConsoleUser // for whom a broker has just asked for the connection
 	heir      func(net.Conn)
 }
 
-// TakeChannel is what everything after the reply to the last request goes through,
-// nil when nothing changes. The reader asks once the reply has been written.
-func (c *Conn) TakeChannel() *auth.Channel {
-	channel := c.channel
-	c.channel = nil
-	return channel
+// TakeEncryption returns a function that encrypts everything after the reply to the last request, or nil when nothing
+// changes. The reader calls both once the reply has been written. The function may wait for the other side.
+func (c *Conn) TakeEncryption() func(net.Conn) (net.Conn, error) {
+	encrypt := c.encrypt
+	c.encrypt = nil
+	return encrypt
 }
 
 // Peer is the broker that has proved itself at the other end; ok is false on a

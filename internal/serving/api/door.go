@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
+	"net"
 	"strings"
 	"sync/atomic"
 
@@ -10,9 +12,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 )
 
-// DoorOptions are what a door is made of. All fields are set but for Proven and Arrived.
+// DoorOptions are what a door is made of. All fields are set but for Encryption, Proven and Arrived.
 type DoorOptions struct {
 	// Self is who this broker is now. It never waits.
 	Self func() auth.Identity
@@ -24,6 +27,8 @@ type DoorOptions struct {
 	Rand     interface{ Read([]byte) }
 	Log      *slog.Logger
 	Services Services
+	// Encryption is shared with the connections that this broker dials. Nil: a zero Policy.
+	Encryption *seal.Policy
 	// Proven hears of each broker that has proved itself here, except for a probe. It never waits. Nil:
 	// nobody cares.
 	Proven func(kafka.BrokerID)
@@ -45,7 +50,10 @@ type Door struct {
 }
 
 // NewDoor makes a door that lets brokers in only.
-func NewDoor(o DoorOptions) *Door { return &Door{o: o} }
+func NewDoor(o DoorOptions) *Door {
+	o.Encryption = cmp.Or(o.Encryption, new(seal.Policy))
+	return &Door{o: o}
+}
 
 // Open lets clients in. Until then their connections are reset.
 func (d *Door) Open(a *API) { d.api.Store(a) }
@@ -81,11 +89,14 @@ func (d *Door) Limits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
 		}
 		return 0, 1
 	}
-	if a := d.api.Load(); a != nil {
+	if a := d.api.Load(); a != nil && !owesProof(c) {
 		return a.Limits(c, key)
 	}
 	return 0, 1
 }
+
+// owesProof reports whether the connection has begun TLS as a broker's, and has not proved that it is one.
+func owesProof(c *Conn) bool { return c.sealed && !isBroker(c) }
 
 func isHandshake(key kafka.APIKey) bool {
 	return key == wire.KeyBrokerHello || key == wire.KeyBrokerProof
@@ -104,6 +115,8 @@ func (d *Door) Begin(r *Request) (*Reply, Pending) {
 		return d.hello(r), nil
 	case key == wire.KeyBrokerProof && handshake != nil:
 		return d.proof(r, handshake), nil
+	case owesProof(r.Conn):
+		return d.refuse(r, "the connection has not proved that it knows the broker secret"), nil
 	case wire.IsPrivate(key):
 		return d.private(r)
 	case a == nil:
@@ -133,6 +146,10 @@ func (d *Door) hello(r *Request) *Reply {
 	if copy(hello.Nonce[:], q.Nonce) != len(hello.Nonce) || len(q.Nonce) != len(hello.Nonce) {
 		return d.refuse(r, "malformed request: wrong length of the nonce")
 	}
+	if d.o.Encryption.PlainProbes && q.Probe {
+		own.Sealed = false
+	}
+	own.TLS, hello.TLS = d.o.Encryption.Mode(), auth.OfferOf(q.TLS)
 	secret := d.o.Secret()
 	machine, err := auth.Answer(secret, own, hello)
 	out := wire.NewBrokerHelloResponse()
@@ -152,11 +169,21 @@ func (d *Door) hello(r *Request) *Reply {
 	}
 	out.BrokerID, out.ClusterID, out.Listener, out.Nonce, out.Sealed, out.Founding = int32(own.Broker), own.Cluster, own.Listener, own.Nonce[:], own.Sealed, int64(own.Founding)
 	r.Conn.handshake, r.Conn.probes = machine, q.Probe
+	if machine.NeedsTLS() {
+		out.TLS, r.Conn.sealed = true, true
+		r.Conn.encrypt = func(nc net.Conn) (net.Conn, error) {
+			stream, binding, err := d.o.Encryption.Server(nc)
+			if err != nil {
+				return nil, err
+			}
+			machine.Bind(binding)
+			return stream, nil
+		}
+	}
 	return respond(r, &out)
 }
 
-// proof ends the handshake. What follows its reply is sealed if one of the two wants
-// that.
+// proof ends the handshake. The legacy channel, if it was agreed on, begins after the reply.
 func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	q := wire.NewBrokerProofRequest()
 	if err := q.Decode(r.body, r.Header.Version); err != nil {
@@ -174,8 +201,10 @@ func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	}
 	out.Proof = own[:]
 	r.Conn.Principal = brokerPrincipal(who.Broker)
-	r.Conn.channel = machine.Channel()
-	r.Conn.sealed = r.Conn.channel != nil
+	if channel, gone := machine.Channel(), r.Conn.Gone; channel != nil {
+		r.Conn.sealed = true
+		r.Conn.encrypt = func(nc net.Conn) (net.Conn, error) { return d.o.Encryption.Legacy(nc, channel, gone) }
+	}
 	r.Conn.peer.Store(&who)
 	if d.o.Arrived != nil {
 		d.o.Arrived(who.Broker, r.Conn.Client)

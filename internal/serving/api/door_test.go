@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
 	"holdfast/tests/harness/logtest"
@@ -24,6 +25,7 @@ import (
 type doorRig struct {
 	door   *api.Door
 	said   logtest.Buffer // warnings
+	closed logtest.Buffer // the log of the server
 	ground *env.Test
 	secret auth.Secret
 	passed int
@@ -36,7 +38,8 @@ func openDoor(t *testing.T) *doorRig {
 		Secret: func() auth.Secret { return d.secret },
 		Rand:   d.ground.Rand, Log: slog.New(slog.NewTextHandler(&d.said, nil)),
 		Services: api.Services{Raft: func(auth.Identity, []byte) error { d.passed++; return nil }}})
-	s := server.New(server.Options{Handler: d.door, Clock: d.ground.Clock, Limits: server.DefaultLimits(), Log: slog.New(slog.DiscardHandler)})
+	s := server.New(server.Options{Handler: d.door, Clock: d.ground.Clock, Limits: server.DefaultLimits(),
+		Log: slog.New(slog.NewTextHandler(&d.closed, nil))})
 	l, err := d.ground.Net.Listen("127.0.0.1:9092")
 	if err != nil {
 		t.Fatal(err)
@@ -127,6 +130,33 @@ func (v *visitor) proveAs(who auth.Identity, secret auth.Secret, change func(*au
 		}
 	}
 	return p.ErrorCode
+}
+
+// Anybody can complete the TLS handshake, so it must grant nothing, not even what clients may do.
+func TestDoor_TLSGrantsNothingBeforeTheProof(t *testing.T) {
+	for _, hasFailed := range []bool{false, true} {
+		for _, q := range []wire.Message{raftMessages, &wire.ApiVersionsRequest{}, &wire.BrokerHelloRequest{}} {
+			synctest.Test(t, func(t *testing.T) {
+				d := openDoor(t)
+				v := d.visit(t)
+				var c wire.BrokerHelloResponse
+				if !v.say(&wire.BrokerHelloRequest{BrokerID: 2, Nonce: make([]byte, 32), Sealed: true, TLS: true}, &c) || !c.TLS {
+					t.Fatalf("hello: %+v", c)
+				}
+				var err error
+				if v.nc, _, err = new(seal.Policy).Client(v.nc); err != nil {
+					t.Fatal(err)
+				}
+				var p wire.BrokerProofResponse
+				if hasFailed && (!v.say(&wire.BrokerProofRequest{Proof: make([]byte, 32)}, &p) || p.ErrorCode == 0) {
+					t.Fatalf("a wrong proof: %+v", p)
+				}
+				if v.say(q, &p) || d.passed > 0 || !strings.Contains(d.closed.String(), "has not proved") {
+					t.Errorf("%T is not refused for the missing proof: %s", q, d.closed.String())
+				}
+			})
+		}
+	}
 }
 
 func TestDoor_OnlyBrokersSpeakAsBrokers(t *testing.T) {

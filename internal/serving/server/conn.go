@@ -15,7 +15,6 @@ import (
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
-	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/serving/api"
 )
 
@@ -24,7 +23,7 @@ type conn struct {
 	s  *Server
 	nc net.Conn // to be closed, and for deadlines
 	// stream carries the bytes: nc, or what encrypts it. It changes before the first request,
-	// and between the proof of a broker and its next request, when no reply is owed.
+	// and in the handshake of a broker, when no reply is owed.
 	stream   net.Conn
 	socket   *socket // of nc; nil where it is none
 	ip       string
@@ -208,12 +207,9 @@ func (c *conn) serve() {
 		if !alive {
 			return
 		}
-		if channel := c.api.TakeChannel(); channel != nil {
-			if c.start != c.end { // somebody on the way has put words into the broker's mouth
-				c.explain(auth.ErrAltered)
-				return
-			}
-			c.stream = seal.New(c.stream, channel)
+		if err := c.encryptForBroker(); err != nil {
+			c.explain(err)
+			return
 		}
 		if c.handOver() {
 			return
@@ -223,6 +219,24 @@ func (c *conn) serve() {
 	if c.hasInput() {
 		c.halfClose()
 	}
+}
+
+// encryptForBroker begins to encrypt the connection, if a broker's handshake has just agreed on that.
+func (c *conn) encryptForBroker() error {
+	encrypt := c.api.TakeEncryption()
+	if encrypt == nil {
+		return nil
+	}
+	if c.start != c.end { // A broker waits for the response, so somebody on the way has added these bytes.
+		return auth.ErrAltered
+	}
+	c.frameSince.Store(c.s.ticks.Now()) // A TLS handshake has the time limit of a request.
+	defer c.frameSince.Store(0)
+	stream, err := encrypt(c.stream)
+	if err == nil {
+		c.stream = stream
+	}
+	return err
 }
 
 // endReading ends a connection from which no request can be read any more.

@@ -43,6 +43,7 @@ const (
 func meshOf(t *testing.T, brokers int, prepare func(*brokertest.Cluster), test func(*mesh)) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: brokers, Seed: 91, AdminListeners: true})
+		f.EncryptsProbes = true
 		for _, b := range f.Brokers {
 			b.Log = &logtest.Buffer{}
 		}

@@ -94,7 +94,7 @@ func TestLevels_UpgradeWithAWayBack(t *testing.T) {
 		late.Level = old
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := late.Start(ctx); err == nil || !strings.Contains(err.Error(), "start broker 2 with a newer version") {
+		if err := late.Start(ctx); err == nil || !strings.Contains(err.Error(), "use the cluster's version of holdfast") {
 			t.Errorf("an older version after that: %v", err)
 		}
 		late.Node, late.Level = nil, newest

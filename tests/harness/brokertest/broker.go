@@ -73,7 +73,8 @@ func (b *Broker) Start(ctx context.Context) error {
 	var err error
 	b.Node, err = flock.Start(ctx, config.Sources{Flags: flags, Hostname: b.Host},
 		node.Options{Env: b.Env.Env, DataDir: DataDir, Secret: b.Cluster.Secret, Memory: b.Memory,
-			UserSecret: b.Cluster.SecretFile, Log: log, Faults: b.Cluster.Faults, Level: b.Level, Mounts: b.Cluster.Mounts, DNS: b.DNS})
+			UserSecret: b.Cluster.SecretFile, Log: log, Faults: b.Cluster.Faults, Level: b.Level, Mounts: b.Cluster.Mounts, DNS: b.DNS,
+			PlainProbes: !b.Cluster.EncryptsProbes})
 	return err
 }
 

@@ -43,6 +43,7 @@ type Cluster struct {
 	Mounts         vfs.FS // Mounts is a shared file system for archives. If it is nil, each broker uses its own disk.
 	AdminListeners bool
 	Faults         string // Faults names planted faults, in a build with the tag "faults".
+	EncryptsProbes bool   // EncryptsProbes makes link probes use TLS, as in production, which slows long tests down.
 }
 
 // Start starts a cluster, which is stopped when the test ends.

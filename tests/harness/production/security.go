@@ -75,16 +75,22 @@ func (c *Cluster) createUsers() {
 // all that it prints. It fails the test if the command fails.
 func (c *Cluster) DoWithSecret(args ...string) string {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
-	defer cancel()
-	command := c.Host(1).Wrap(rig.Command{Path: rig.Binary(c.t), Args: append(args, "-b", c.Node(1).Place.Addr)})
-	cmd := exec.CommandContext(ctx, command.Path, command.Args...)
-	cmd.Env = []string{"HOME=" + c.dir, "HOLDFAST_BROKER_SECRET_FILE=" + c.path(secretFile)}
-	out, err := cmd.CombinedOutput()
+	out, err := c.TryWithSecret(rig.Binary(c.t), append(args, "-b", c.Node(1).Place.Addr)...)
 	if err != nil {
 		c.t.Fatalf("holdfast %s: %v\n%s\n%s", strings.Join(args, " "), err, out, c.Tails(1500))
 	}
-	return string(out)
+	return out
+}
+
+// TryWithSecret runs a command of any version on broker 1's host, with the broker secret, and returns all that it prints.
+func (c *Cluster) TryWithSecret(binary string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
+	defer cancel()
+	command := c.Host(1).Wrap(rig.Command{Path: binary, Args: args})
+	cmd := exec.CommandContext(ctx, command.Path, command.Args...)
+	cmd.Env = []string{"HOME=" + c.dir, "HOLDFAST_BROKER_SECRET_FILE=" + c.path(secretFile)}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
 }
 
 func (c *Cluster) path(name string) string { return filepath.Join(c.dir, name) }

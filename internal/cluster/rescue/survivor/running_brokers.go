@@ -24,7 +24,7 @@ const (
 	// Locked means that the broker runs, but cannot be queried without the brokers' shared secret.
 	Locked
 	// Refuses means that the broker belongs to a different founding (recovery generation) of the cluster, which
-	// cannot be shown to be a later one.
+	// cannot be shown to be a later one, or that it refuses the connection for an unknown reason.
 	Refuses
 	// Follows means that the broker names another node as the active controller, or that it seems to be the active
 	// controller itself but has not confirmed that with a majority.

@@ -1,55 +1,71 @@
-// Package seal carries a broker connection between machines: what is written is
-// sealed by a channel of package auth, and what is read was sealed at the other end.
+// Package seal encrypts a connection between brokers: with TLS 1.3, or with the legacy channel for brokers of
+// earlier releases.
 //
-// It is not the proof of who is there, and no cipher: both are in package auth. It
-// never sends a file by itself: sendfile would send it as it is.
+// It does not authenticate the other end: the proofs of package auth do. It never sends
+// a file by itself: sendfile would send it as it is.
 //
 // Invariants
 //
 //  1. Nothing is written or read on the connection below from the first use on.
-//  2. Memory is two chunks for each connection at most, whatever is announced. It grows with what is said: most connections
-//     between brokers say little. While a long message passes, a direction also borrows a buffer of BatchBytes.
+//  2. A direction's buffer is bounded, whatever is announced. It grows with what is said: most connections
+//     between brokers say little. While a long message passes, a direction borrows a buffer of BatchBytes.
 package seal
 
 import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"sync"
 
 	"holdfast/internal/security/auth"
 )
 
-// Conn is a sealed connection. One goroutine may read while another writes. After a
+// recordLayer encrypts and decrypts in memory, and leaves all I/O to Conn.
+type recordLayer interface {
+	// seal appends the encrypted form of plain to dst.
+	seal(dst, plain []byte) ([]byte, error)
+	// open decrypts n bytes into p, and consumes `used` bytes of in. Both are 0 if it needs more input. It may keep
+	// references into the consumed bytes until then. After an error, every call fails.
+	open(p, in []byte) (n, used int, err error)
+}
+
+// Conn is an encrypted connection. One goroutine may read while another writes. After a
 // failed write, or auth.ErrAltered, it is good for nothing but Close.
 type Conn struct {
 	net.Conn // below; deadlines and closing are its own
-	channel  *auth.Channel
-	out      []byte // room for the largest chunk so far
-	// in[start:end] has come and is not opened; plain is opened and not read, and
-	// stands before it.
+	records  recordLayer
+	out      []byte // for writes below auth.ChunkMax
+	// in[start:end] has come and is not consumed.
 	in         []byte
 	start, end int
-	plain      []byte
 	own        []byte // is set while `in` is borrowed, and takes its place afterwards
 }
 
-// New seals everything that is said on nc from now on.
-func New(nc net.Conn, channel *auth.Channel) *Conn {
-	return &Conn{Conn: nc, channel: channel, out: make([]byte, bufferFirst), in: make([]byte, bufferFirst)}
+func newConn(nc net.Conn, records recordLayer) *Conn {
+	return &Conn{Conn: nc, records: records, in: make([]byte, bufferFirst)}
 }
 
-const bufferFirst = 1 << 10
+// Encryption names what encrypts nc, for the log.
+func Encryption(nc net.Conn) string {
+	c, ok := nc.(*Conn)
+	if !ok {
+		return "none"
+	}
+	if _, ok := c.records.(*session); ok {
+		return "TLS1.3"
+	}
+	return "legacy"
+}
 
 const (
-	// batchChunks is how many chunks one system call moves. They should fit into a processor's cache.
-	batchChunks = 4
-	// BatchBytes is the largest write that takes one system call.
-	BatchBytes = batchChunks * auth.ChunkMax
+	bufferFirst = 1 << 10
+	// BatchBytes is the largest write that takes one system call. It should fit into a processor's cache.
+	BatchBytes = 256 << 10
+	// batchOverhead is room for the headers and tags of a batch's records.
+	batchOverhead = 4 << 10
 )
 
-type batch [batchChunks * auth.SealedMax]byte
+type batch [BatchBytes + batchOverhead]byte
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
@@ -60,101 +76,62 @@ func grown(b []byte) []byte {
 	return larger
 }
 
-// roomFor is where the plain bytes of a chunk are gathered. It takes all of the list, or as much as a chunk does.
-func (c *Conn) roomFor(list [][]byte) []byte {
-	const overhead = auth.SealedMax - auth.ChunkMax
-	for size, i := overhead, 0; i < len(list) && len(c.out) < auth.SealedMax; i++ {
-		for size += len(list[i]); len(c.out) < min(size, auth.SealedMax); {
-			c.out = grown(c.out)
-		}
-	}
-	return c.out[auth.ChunkHead : auth.ChunkHead+len(c.out)-overhead]
-}
-
-// Write implements net.Conn.
+// Write implements net.Conn. After an error, it reports no bytes as written.
 func (c *Conn) Write(p []byte) (int, error) {
-	one := [1][]byte{p}
-	n, err := c.writeAll(one[:])
-	return int(n), err
+	if err := c.writeAll(p); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // WriteAll writes b to nc with as few system calls as it can.
 func WriteAll(nc net.Conn, b net.Buffers) error {
 	if c, sealed := nc.(*Conn); sealed {
-		_, err := c.writeAll(b)
-		return err
+		return c.writeAll(b...)
 	}
 	_, err := b.WriteTo(nc)
 	return err
 }
 
-// writeAll fills chunks with the bytes of list, one after the other. What fills one by
-// itself, or is all there is, is not copied before.
-func (c *Conn) writeAll(list [][]byte) (written int64, err error) {
-	room := c.roomFor(list)
-	n := 0
-	send := func(plain []byte) error {
-		_, err := c.Conn.Write(c.channel.Seal(c.out[:0], plain))
-		if err == nil {
-			written += int64(len(plain))
-		}
-		n = 0
-		return err
+// writeAll encrypts the list, and makes one system call for each BatchBytes of it.
+func (c *Conn) writeAll(list ...[]byte) (err error) {
+	left := 0
+	for _, p := range list {
+		left += len(p)
+	}
+	out := c.out[:0]
+	if left >= auth.ChunkMax {
+		b := batches.Get().(*batch)
+		defer batches.Put(b)
+		out = b[:0]
+	} else {
+		defer func() { c.out = out }()
 	}
 	for _, p := range list {
 		for len(p) > 0 {
-			if size := min(len(p), BatchBytes); n == 0 && size >= auth.ChunkMax {
-				if err := c.writeBatch(p[:size]); err != nil {
-					return written, err
-				}
-				p, written = p[size:], written+int64(size)
+			n := min(len(p), BatchBytes-len(out))
+			if out, err = c.records.seal(out, p[:n]); err != nil {
+				return err
+			}
+			if p, left = p[n:], left-n; left > 0 && len(out) < BatchBytes {
 				continue
 			}
-			if n == 0 && len(list) == 1 {
-				err = send(p)
-				return written, err
+			if _, err := c.Conn.Write(out); err != nil {
+				return err
 			}
-			took := copy(room[n:], p)
-			n, p = n+took, p[took:]
-			if n < len(room) {
-				continue
-			}
-			if err := send(room); err != nil {
-				return written, err
-			}
+			out = out[:0]
 		}
 	}
-	if n > 0 {
-		err = send(room[:n])
-	}
-	return written, err
+	return nil
 }
 
-// writeBatch seals up to BatchBytes, and writes them with one system call.
-func (c *Conn) writeBatch(p []byte) error {
-	b := batches.Get().(*batch)
-	defer batches.Put(b)
-	out := b[:0]
-	for plain := range slices.Chunk(p, auth.ChunkMax) {
-		out = c.channel.Seal(out, plain)
-	}
-	_, err := c.Conn.Write(out)
-	return err
-}
-
-// Read implements net.Conn. It returns all chunks that have arrived, and decrypts those that fit directly into p.
+// Read implements net.Conn. It returns all records that have arrived and fit into p.
 func (c *Conn) Read(p []byte) (n int, err error) {
-	n = copy(p, c.plain)
-	c.plain = c.plain[n:]
 	for n < len(p) {
-		plain, used, err := c.channel.Open(p[n:], c.in[c.start:c.end])
-		c.start += used
+		opened, used, err := c.records.open(p[n:], c.in[c.start:c.end])
+		n, c.start = n+opened, c.start+used
 		switch {
-		case len(plain) > len(p)-n:
-			c.plain = plain[copy(p[n:], plain):]
-			return len(p), nil
-		case used > 0:
-			n += len(plain)
+		case opened > 0 || used > 0:
 		case n > 0:
 			return n, nil // The next call meets an error again.
 		case err != nil:

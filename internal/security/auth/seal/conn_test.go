@@ -42,8 +42,42 @@ func channels(t *testing.T) (initiator, responder *auth.Channel) {
 	return i.Channel(), r.Channel()
 }
 
-// inBubble runs a test with both ends of a sealed connection and the network below.
+// encryption returns both ends of an encrypted connection.
+type encryption func(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn)
+
+func withLegacy(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn) {
+	var policy seal.Policy
+	a, b := channels(t)
+	near, errNear := policy.Legacy(dialled, a, nil)
+	far, errFar := policy.Legacy(accepted, b, nil)
+	if err := errors.Join(errNear, errFar); err != nil {
+		t.Fatal(err)
+	}
+	return near, far
+}
+
+func withTLS(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn) {
+	var theirs auth.Binding
+	done := make(chan error)
+	go func() {
+		var err error
+		far, theirs, err = new(seal.Policy).Server(accepted)
+		done <- err
+	}()
+	near, own, err := new(seal.Policy).Client(dialled)
+	if err := errors.Join(err, <-done); err != nil || own != theirs || own == (auth.Binding{}) {
+		t.Fatalf("bindings %x and %x: %v", own, theirs, err)
+	}
+	return near, far
+}
+
+// inBubble runs a test with both ends of a sealed connection and the network below, once for each encryption.
 func inBubble(t *testing.T, test func(t *testing.T, m *vnet.Mem, near, far *seal.Conn)) {
+	t.Run("legacy", func(t *testing.T) { inBubbleWith(t, withLegacy, test) })
+	t.Run("TLS", func(t *testing.T) { inBubbleWith(t, withTLS, test) })
+}
+
+func inBubbleWith(t *testing.T, encrypt encryption, test func(t *testing.T, m *vnet.Mem, near, far *seal.Conn)) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vnet.NewMem(clock.Real{}, 1)
 		l, err := m.Host("b").Listen("b:1")
@@ -59,8 +93,7 @@ func inBubble(t *testing.T, test func(t *testing.T, m *vnet.Mem, near, far *seal
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, b := channels(t)
-		near, far := seal.New(below, a), seal.New(above, b)
+		near, far := encrypt(t, below, above)
 		defer near.Close()
 		defer far.Close()
 		test(t, m, near, far)
@@ -160,7 +193,7 @@ func TestConn_OneThatSaysLittleNeedsLittle(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	all := make([]*seal.Conn, 100)
 	for i := range all {
-		all[i] = seal.New(nil, channel)
+		all[i], _ = new(seal.Policy).Legacy(nil, channel, nil) // A new policy allows it.
 	}
 	runtime.ReadMemStats(&after)
 	if each := (after.TotalAlloc - before.TotalAlloc) / uint64(len(all)); each > 16<<10 {
