@@ -1,8 +1,11 @@
 package serve
 
-import "syscall"
+import (
+	"os"
+	"os/exec"
+)
 
-// childOfDev and resident are stubs, because `holdfast dev` does not run on Windows.
-func childOfDev() *syscall.SysProcAttr { return nil }
+// tieToDev and stopWithDev do nothing, because `holdfast dev` does not run on Windows.
+func tieToDev(*exec.Cmd, *os.File) {}
 
-func resident(int) int64 { return 0 }
+func stopWithDev() {}

@@ -243,7 +243,7 @@ func (d *devCluster) portsAreFree() error {
 			if address == "" {
 				continue
 			}
-			l, err := net.Listen("tcp", address)
+			l, err := listenExclusive(address)
 			if errors.Is(err, syscall.EADDRINUSE) {
 				return fmt.Errorf("%s is in use, perhaps by brokers that are already running (see `%s`): "+
 					"stop them, or choose other ports with --listeners and --admin-listen",
@@ -314,14 +314,20 @@ func (d *devCluster) launch(ctx context.Context, b *devBroker) error {
 	b.cmd = exec.CommandContext(context.WithoutCancel(ctx), self, b.args...)
 	b.cmd.Args = append(b.cmd.Args, "--"+childFlag)
 	b.cmd.Env = d.a.Streams.Env
-	b.cmd.SysProcAttr = childOfDev()
+	brokersEnd, ownEnd, err := os.Pipe()
+	if err != nil {
+		return fmt.Errorf("create a pipe for broker %d: %w", b.ID, err)
+	}
+	defer brokersEnd.Close()
+	tieToDev(b.cmd, brokersEnd)
 	b.said = &prefixWriter{prefix: fmt.Sprintf("broker %d: ", b.ID), to: command.Verbatim(d.a.Streams.Err)}
 	b.cmd.Stdout, b.cmd.Stderr = b.said, b.said
 	if err := d.a.orphans.start(b.cmd); err != nil {
-		return fmt.Errorf("start broker %d: %w", b.ID, err)
+		return errors.Join(fmt.Errorf("start broker %d: %w", b.ID, err), ownEnd.Close())
 	}
 	b.PID, b.ours = b.cmd.Process.Pid, true
 	go func() {
+		defer ownEnd.Close()
 		_ = b.cmd.Wait() // ProcessState says how it ended
 		d.a.orphans.ended(b.PID)
 		d.ended <- b

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,7 +13,6 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/node/machine"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/decode/schemalookup"
 )
 
@@ -68,15 +66,6 @@ func (a *app) claimRegistry(o *serverOptions) (r devRegistry) {
 		r.front, *o = front, with
 	}
 	return r
-}
-
-// listenExclusive listens on `address`, but fails if another program already listens on that port on all
-// interfaces. macOS would allow both, and send that program's local clients here.
-func listenExclusive(address string) (net.Listener, error) {
-	if runtime.GOOS != "linux" && ops.Listens(address) {
-		return nil, syscall.EADDRINUSE
-	}
-	return net.Listen("tcp", address)
 }
 
 func (r devRegistry) close() {

@@ -9,6 +9,8 @@
 //	log_queue.go     a log writer that cannot block the broker
 //	dev_cluster.go   dev --brokers: several brokers in one terminal
 //	dev_members.go   which brokers dev starts, after some were added or decommissioned
+//	dev_memory.go    the memory that dev reports
+//	dev_ports.go     keeping dev off the ports of other programs
 //	dev_output.go    prefixing the output of dev's brokers
 //	dev_registry.go  the proxy on port 8081 for the schema registry of dev's brokers
 //	dev_secure.go    dev --secure: users, ACLs and files for clients

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -57,7 +58,7 @@ func (o *serverOptions) flags(a *app, cmd *cobra.Command) {
 	f.IntVar(&o.nodeID, "node-id", -1, "id of this broker (node.id)")
 	if !o.dev {
 		f.StringVar(&o.bootstrap, "bootstrap", "", "HOST:PORT of every broker of the cluster, including this one, separated by commas; the same list on each broker")
-		f.BoolVar(&o.child, childFlag, false, "tell dev by the exit status why the start failed")
+		f.BoolVar(&o.child, childFlag, false, "stop when dev ends, and tell it by the exit status why the start failed")
 		_ = f.MarkHidden(childFlag)
 		f.BoolVar(&o.quiet, "quiet", false, "log only warnings and errors")
 	}
@@ -85,7 +86,12 @@ func (a *app) serverCommand() *cobra.Command {
 		ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast server --data-dir /var/lib/holdfast --listeners PLAINTEXT://0.0.0.0:9092\n  holdfast server --config server.properties --set log.retention.hours=24\n" +
 			"  holdfast server --node-id 1 --data-dir d1 --listeners PLAINTEXT://127.0.0.1:9092 --admin-listen 127.0.0.1:9644 --bootstrap 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094",
-		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context(), o, devRegistry{}) })}
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			if o.child {
+				go stopWithDev()
+			}
+			return a.serve(cmd.Context(), o, devRegistry{})
+		})}
 	o.flags(a, cmd)
 	return cmd
 }
@@ -251,6 +257,11 @@ func (a *app) serve(ctx context.Context, o serverOptions, schemas devRegistry) e
 	}
 	if b.DataDir, err = filepath.Abs(b.DataDir); err != nil {
 		return err
+	}
+	if o.dev {
+		if err := checkPortsUnused(runtime.GOOS, b); err != nil {
+			return a.explainStart(b, err)
+		}
 	}
 	logger.Info("starting", "version", a.Version, "pid", os.Getpid())
 	for _, w := range b.Unsafe() {

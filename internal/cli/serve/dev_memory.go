@@ -4,14 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
 )
-
-// childOfDev makes a broker its own process group, so that Ctrl-C reaches it
-// through dev only, and lets it end when dev is killed.
-func childOfDev() *syscall.SysProcAttr {
-	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
-}
 
 // resident is the memory of a process, in bytes; 0 where it is not known. Pages that several processes share, such as the
 // 30 MB of the program itself, are divided among them (PSS), so that a sum counts them once.
