@@ -107,3 +107,14 @@ func TestTopicApply_RefusesWhatItDoesNotUnderstand(t *testing.T) {
 	}
 	hf(t, "", "topic", "apply", "-f", "/nonexistent").want(t, 1, "no such file")
 }
+
+func TestTopicApply_KeepRecordsRefusesADeletion(t *testing.T) {
+	_, addr := fake(t, "t")
+	hf(t, "a\nb\n", "produce", "t", "-k", "key", "-b", addr).want(t, 0)
+	apply := func(configs string) result {
+		return hf(t, "[{name: new}, {name: t, configs: {"+configs+"}}]", "topic", "apply", "-f", "-", "--keep-records", "-b", addr)
+	}
+	apply("retention.bytes: 1, retention.ms: 1").want(t, 1, "nothing was changed", "would permanently delete")
+	apply("cleanup.policy: compact").want(t, 1, "nothing was changed", "would permanently delete")
+	apply("retention.ms: 1d").want(t, 0, "new: created", "retention.ms: 604800000 -> 86400000")
+}

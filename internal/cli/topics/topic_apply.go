@@ -44,11 +44,11 @@ the command again once they are in sync. A partition that is being reassigned co
 replicas that it will keep, so an unchanged file changes nothing, also while a broker is down.
 
 A lower retention deletes records. On a terminal the command asks first; in a script it warns
-and goes on, so try --dry-run there.`
+and goes on, unless you add --keep-records.`
 
 func (a *App) topicApplyCommand() *cobra.Command {
 	var files []string
-	var dryRun, yes bool
+	var o TopicAlter
 	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
@@ -58,12 +58,13 @@ func (a *App) topicApplyCommand() *cobra.Command {
 				return err
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				return a.applyTopics(ctx, adm, wanted, TopicAlter{dryRun: dryRun, yes: yes})
+				return a.applyTopics(ctx, adm, wanted, o)
 			})
 		})}
 	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "let the broker check the request, but change nothing")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
+	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
+	cmd.Flags().BoolVar(&o.keepRecords, "keep-records", false, "fail, and change nothing, if a change would delete existing records")
 	_ = cmd.MarkFlagRequired("file")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
@@ -251,7 +252,7 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		list, err = runSteps(ctx, plan, true)
 	}
 	if err == nil {
-		if err := a.allowLosses(alterationsOf(plan), o.yes || o.dryRun); err != nil {
+		if err := a.allowLosses(alterationsOf(plan), o); err != nil {
 			return err
 		}
 	}

@@ -27,6 +27,7 @@ type TopicAlter struct {
 	replicas           int
 	dryRun             bool
 	yes                bool
+	keepRecords        bool
 }
 
 func (a *App) topicAlterCommand() *cobra.Command {
@@ -128,7 +129,7 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 		}
 	}
 	a.warner().growth(growth)
-	if err := a.allowLosses(settings.Topics, o.yes || o.dryRun); err != nil {
+	if err := a.allowLosses(settings.Topics, o); err != nil {
 		return err
 	}
 	altered, grown, done := settings.Topics, growth.Topics, "would-alter"

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/units"
 )
@@ -76,8 +77,8 @@ func limitText(l plan.Limit, w plan.RetentionWait) string {
 }
 
 // allowLosses says what the changes delete. Where that is something that exists now it is
-// counted, and a person is asked; a script is warned, and goes on.
-func (a *App) allowLosses(topics []plan.TopicAlteration, yes bool) error {
+// counted, and a person is asked; a script is warned, and goes on. With --keep-records the changes are refused.
+func (a *App) allowLosses(topics []plan.TopicAlteration, o TopicAlter) error {
 	var all []string
 	w := a.warner()
 	for _, p := range topics {
@@ -98,7 +99,11 @@ func (a *App) allowLosses(topics []plan.TopicAlteration, yes bool) error {
 	if len(all) == 0 {
 		return nil
 	}
-	return a.Allow(yes, fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(all, "; "), a.Target))
+	if o.keepRecords {
+		return failure.WithFix(fmt.Errorf("nothing was changed, because the file would permanently delete %s", strings.Join(all, "; ")),
+			"Correct the file. If you want the deletion, make that change with `holdfast topic alter` first.")
+	}
+	return a.Allow(o.yes || o.dryRun, fmt.Sprintf("This permanently deletes %s on %s.", strings.Join(all, "; "), a.Target))
 }
 
 // Allow asks a person. A script is warned, and goes on.
