@@ -113,6 +113,16 @@ auth:
   # password: letters and digits, and no line break. Empty: as for secret.existing.
   existingSecret: ""
 
+# After each installation and upgrade, a job runs `holdfast topic apply` and `holdfast user apply`.
+# It deletes nothing. docs/guide/topics.md lists the fields of topics and users.
+apply:
+  # Such as {name: orders, partitions: 6, configs: {retention.ms: 30d}}.
+  topics: []
+  # Such as {name: billing, password_file: billing, acls: [{role: producer, topic: orders}]}. They need auth.
+  users: []
+  # The name of a Secret with the passwords. A user's password_file names one of its keys.
+  passwordSecret: ""
+
 # Access from outside of Kubernetes, with TLS and logins: a Service for each broker, and one
 # where clients begin.
 external:

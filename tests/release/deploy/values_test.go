@@ -63,7 +63,7 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 // supply the same defaults.
 func TestChart_OlderValues(t *testing.T) {
 	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null",
-		"scaleDown=null,scaleUp=null,archive=null,serviceAccount=null,podSecurityContext=null,checkSettings=null")
+		"scaleDown=null,scaleUp=null,archive=null,serviceAccount=null,podSecurityContext=null,checkSettings=null,apply=null")
 	if now := install(t); !reflect.DeepEqual(old.sets, now.sets) || !reflect.DeepEqual(old.configs, now.configs) {
 		t.Error("the defaults of the templates are not those of values.yaml")
 	}
@@ -166,5 +166,20 @@ func TestChart_ServicesLeadToBrokersThatAreNotReady(t *testing.T) {
 		if !s.Spec.PublishNotReadyAddresses {
 			t.Errorf("service %s leads nowhere while all disks are full", s.Name)
 		}
+	}
+}
+
+func TestChart_OldAndNewExternalDNSFindTheNames(t *testing.T) {
+	found := 0
+	for _, s := range install(t, everything).services {
+		host, _ := strings.CutSuffix(s.Name, "-external")
+		for _, key := range []string{"external-dns.kubernetes.io/hostname", "external-dns.alpha.kubernetes.io/hostname"} {
+			if s.Annotations[key] == host+".kafka.example" {
+				found++
+			}
+		}
+	}
+	if found != 8 {
+		t.Errorf("%d annotations have their Service's name, want two for each of four Services", found)
 	}
 }

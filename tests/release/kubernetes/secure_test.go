@@ -123,6 +123,7 @@ func renewCertificate(t *testing.T, r *release) {
 // startSecured installs a cluster with the guide's optional values. The load comes in through the node ports.
 func startSecured(t *testing.T, r *release) {
 	r.sh(t, "kubectl create namespace logs")
+	r.sh(t, "kubectl -n logs create secret generic logs-passwords --from-literal=shop=a-password-for-the-shop")
 	r.issueCertificate(t)
 	claim := resource("v1", "PersistentVolumeClaim", object{"name": "backups", "namespace": r.namespace})
 	claim["spec"] = object{"accessModes": []string{"ReadWriteMany"}, "resources": object{"requests": object{"storage": "1Gi"}}}
@@ -130,7 +131,7 @@ func startSecured(t *testing.T, r *release) {
 	values := func(anchor string) string { return pages.Blocks(t, guide+"#"+anchor, "yaml")[0] }
 	writeFile(t, filepath.Join(r.workDir, "values.yaml"),
 		replace(t, values("start-secured"), "issuerRef: {name: company-ca, kind: ClusterIssuer}", "existingSecret: logs-tls")+
-			values("access-from-outside")+values("the-console")+
+			values("access-from-outside")+values("the-console")+values("topics-and-users")+
 			quoted(t, guide, "archive: {url: /mnt/backups, volume: {persistentVolumeClaim: {claimName: backups}}}"))
 	r.sh(t, installation(t, "-f values.yaml --set external.type=NodePort,racks.podLabel=topology.kubernetes.io/zone,"+
 		quoted(t, guide, "racks.fromZones=true")+","+quoted(t, guide, "schemaRegistry.enabled=true")), "healthy")
@@ -140,10 +141,18 @@ func startSecured(t *testing.T, r *release) {
 	r.startLoad(t, outsideAddress, false)
 
 	r.step("Racks", func(t *testing.T, r *release) { r.sh(t, "hf cluster info", nodeZone) })
+	r.step("TopicsAndUsers", topicsAndUsers)
 	r.step("HTTPServices", httpServices)
 	r.step("BackupToDirectory", func(t *testing.T, r *release) { r.sh(t, "hf archive init --yes; hf archive point --timeout 4m") })
 	r.step("CheckAcceptsTheValues", func(t *testing.T, r *release) { r.withoutRestart(t, func() { r.sh(t, helmUpgrade) }) })
 	r.audit(t, "a cluster that starts secured, with clients outside Kubernetes")
+}
+
+// topicsAndUsers checks that the guide's topic and user were created, and that a topic stays when the values no longer list it.
+func topicsAndUsers(t *testing.T, r *release) {
+	r.withoutRestart(t, func() { r.sh(t, helmUpgrade+`--set-json 'apply.topics=[{"name":"refunds"}]'`) })
+	r.sh(t, "hf topic list", "invoices", "refunds")
+	r.sh(t, "hf topic list -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=shop -X sasl.password=a-password-for-the-shop", "invoices")
 }
 
 // httpServices checks that the schema registry and the metrics need a login, and that the console's Service answers.

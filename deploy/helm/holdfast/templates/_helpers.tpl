@@ -101,3 +101,33 @@ resources:
     memory: 512Mi
 {{- include "holdfast.confined" . | nindent 0 }}
 {{- end }}
+
+{{/* The volume with which a job logs in as the administrator. The job mounts it at /etc/holdfast. */}}
+{{- define "holdfast.clientVolume" -}}
+{{- $p := include "holdfast.plan" . | fromYaml -}}
+- name: client
+  projected:
+    defaultMode: 0440
+    sources:
+      - configMap:
+          name: {{ include "holdfast.name" . }}
+          items:
+            - key: admin.properties
+              path: settings/admin.properties
+      {{- if and $p.tls.enabled $p.tls.caKey }}
+      - secret:
+          name: {{ $p.tlsSecret }}
+          optional: true
+          items:
+            - key: {{ $p.tls.caKey | quote }}
+              path: tls/{{ $p.tls.caKey }}
+      {{- end }}
+      {{- if $p.auth.enabled }}
+      - secret:
+          name: {{ $p.adminSecret }}
+          optional: true
+          items:
+            - key: password
+              path: admin/password
+      {{- end }}
+{{- end }}

@@ -12,7 +12,11 @@ metadata:
   labels:
     {{- include "holdfast.labels" $ | nindent 4 }}
   annotations:
-    {{- $dns := dict "external-dns.alpha.kubernetes.io/hostname" (printf "%s.%s" $host $p.external.domain) }}
+    {{- /* ExternalDNS reads the first key from version 0.22 on, and the second before. A user's value for one counts for both. */}}
+    {{- $keys := list "external-dns.kubernetes.io/hostname" "external-dns.alpha.kubernetes.io/hostname" }}
+    {{- $hostname := printf "%s.%s" $host $p.external.domain }}
+    {{- range $keys }}{{ $hostname = get ($p.external.annotations | default dict) . | default $hostname }}{{ end }}
+    {{- $dns := dict (first $keys) $hostname (last $keys) $hostname }}
     {{- merge dict ($p.external.annotations | default dict) $dns | toYaml | nindent 4 }}
 spec:
   type: {{ $p.external.type }}

@@ -83,29 +83,5 @@ spec:
               readOnly: true
       volumes:
         # A pre-upgrade job runs before the upgrade changes this ConfigMap, so the job connects as the cluster is then.
-        - name: client
-          projected:
-            defaultMode: 0440
-            sources:
-              - configMap:
-                  name: {{ $name }}
-                  items:
-                    - key: admin.properties
-                      path: settings/admin.properties
-              {{- if and $p.tls.enabled $p.tls.caKey }}
-              - secret:
-                  name: {{ $p.tlsSecret }}
-                  optional: true
-                  items:
-                    - key: {{ $p.tls.caKey | quote }}
-                      path: tls/{{ $p.tls.caKey }}
-              {{- end }}
-              {{- if $p.auth.enabled }}
-              - secret:
-                  name: {{ $p.adminSecret }}
-                  optional: true
-                  items:
-                    - key: password
-                      path: admin/password
-              {{- end }}
+        {{- include "holdfast.clientVolume" $ | nindent 8 }}
 {{- end }}
