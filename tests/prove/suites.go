@@ -164,6 +164,7 @@ var suites = []suite{
 	{name: "registry", pkg: "./tests/compat/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "install", pkg: "./tests/release/install", tags: "rig", full: time.Hour, parallel: 1, ci: "TestPackageServes"},
 	{name: "kubernetes", pkg: "./tests/release/kubernetes", tags: "rig", full: 40 * time.Minute, alone: true, long: true},
+	{name: "systems", pkg: "./tests/release/systems", tags: "rig", full: time.Hour},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,

@@ -7,9 +7,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 	"sync"
 	"time"
+
+	"holdfast/internal/platform/vfs"
 )
 
 // File is the destination of a Writer, normally an *os.File.
@@ -25,22 +26,10 @@ func Create(name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syncDirectory(filepath.Dir(name)); err != nil {
+	if err := (vfs.OS{}).SyncDir(filepath.Dir(name)); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(name))
 	}
 	return f, nil
-}
-
-func syncDirectory(name string) error {
-	if runtime.GOOS == "windows" { // Windows cannot fsync a directory.
-		return nil
-	}
-	dir, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
 }
 
 // Writer records acknowledgements in a file. Ack and Paused never wait for the disk and are safe for concurrent
