@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"holdfast/internal/cli"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
 	"holdfast/tests/harness/brokertest"
@@ -81,6 +82,7 @@ type featureCluster struct {
 	t         *testing.T
 	browser   *consoletest.Browser
 	target    string // target holds the flags that connect a command to the cluster.
+	bySecret  string // bySecret holds the flags of a command on a broker's machine, which has the secret but no login.
 	variables *strings.Replacer
 }
 
@@ -94,6 +96,7 @@ func startAllFeatures(t *testing.T) featureCluster {
 	c.Must(os.WriteFile(login, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=admin\nsasl.password="+
 		brokertest.Password+"\n"), 0o600))
 	f := featureCluster{t: t, browser: c.Login("admin"), target: " -F " + login + " -b " + c.Addresses[0],
+		bySecret: " -X broker.secret.file=" + filepath.Join(filepath.Dir(c.Dir(0)), "secret") + " -b " + c.Addresses[0],
 		variables: strings.NewReplacer("$SOURCE", source.Addresses[0], "$STANDBY", standby.Addresses[0], "$LOGIN", login,
 			"$STORE", store, "$DIR", dir)}
 	for _, line := range featureLines(t, "setup.txt") {
@@ -158,6 +161,18 @@ var saysUnknown = regexp.MustCompile(`(?i)\b(unknown|not known|has not (said|rep
 // mayBeUnknown matches the version of franz-go in a test program, and the traffic in a cluster's first minutes.
 var mayBeUnknown = regexp.MustCompile(`(?i)kgo unknown|traffic is not known[:.] the brokers have been running for less than`)
 
+// linesThatUseTheSecret returns the lines of commands.txt whose commands declare that the broker secret replaces a login.
+func linesThatUseTheSecret(t *testing.T) (lines []string) {
+	root := cli.Commands(cli.Program{})
+	for _, line := range featureLines(t, "commands.txt") {
+		cmd, _, err := root.Find(strings.Fields(line))
+		if err == nil && connect.SecretUseOf(cmd) != connect.SecretNever && !strings.Contains(line, " --url ") {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
 func TestAllFeatures_NothingFailsOrIsUnknown(t *testing.T) {
 	t.Parallel()
 	f := startAllFeatures(t)
@@ -168,6 +183,10 @@ func TestAllFeatures_NothingFailsOrIsUnknown(t *testing.T) {
 				pending[line] = read
 			}
 		}
+	}
+	for _, line := range linesThatUseTheSecret(t) {
+		words, _, _ := strings.Cut(line, " => ")
+		pending[words+f.bySecret+line[len(words):]] = f.run
 	}
 	// Failed lines are repeated, because some figures appear only after the brokers' next sample.
 	polling.Within(forever).Every(time.Second).UntilNil(t, "all commands and pages work", func() (all error) {

@@ -1,10 +1,13 @@
 package cli_test
 
 import (
+	"crypto/x509/pkix"
+	"errors"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,7 +17,9 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
+	"holdfast/internal/security/certs/certstest"
 	"holdfast/internal/serving/report"
+	"holdfast/tests/harness/polling"
 )
 
 func TestOperator_ChecksAnUpgradeAndSeesLosses(t *testing.T) {
@@ -92,6 +97,33 @@ func TestWait_TriesTheSecretAgain(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A new broker waits for the others, and meanwhile resets logins with the secret. That is no reason to doubt the login.
+func TestWait_DoesNotBlameTheLoginWhileASecuredBrokerStarts(t *testing.T) {
+	t.Parallel()
+	dir, address := t.TempDir(), freeAddress()
+	own := certstest.New(t).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
+	for name, text := range map[string]string{"secret": strings.Repeat("5a", 32), "broker.pem": own.KeyPEM(t) + own.PEM()} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	secret := "broker.secret.file=" + filepath.Join(dir, "secret")
+	broker := program(t, "server", "--node-id", "1", "--data-dir", filepath.Join(dir, "data"), "--admin-listen", "none",
+		"--listeners", "SASL_SSL://"+address, "--bootstrap", address+","+freeAddress(),
+		"--set", secret, "--set", "ssl.keystore.location="+filepath.Join(dir, "broker.pem"))
+	if err := broker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _, _ = broker.Process.Kill(), broker.Wait() }() // Wait only reports the kill.
+	polling.Backoff(forever).UntilNil(t, "the wait is silent until its end", func() error {
+		said := hf(t, "", "cluster", "health", "--wait", "1s", "-b", address, "-X", secret).want(t, 1).err
+		if !strings.Contains(said, "The login with the secret has failed") || strings.Contains(said, "check the login") {
+			return errors.New(said)
+		}
+		return nil
+	})
 }
 
 // relay proxies conn to `address` until one side closes.

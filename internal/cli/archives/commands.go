@@ -24,10 +24,11 @@ const nothingChanged = "nothing was changed"
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
-	return []*cobra.Command{command.Parent("archive",
+	c := command.Parent("archive",
 		"Back up to a directory, S3 or Azure, and restore topics or the whole cluster (also: backup)",
 		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
-		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), throttleCommand(with), finishCommand(with))}
+		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), throttleCommand(with), finishCommand(with))
+	return []*cobra.Command{connect.SecretFirst.For(c)}
 }
 
 type page = connect.Page

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -65,7 +66,7 @@ func (o *restoreRun) restoreGroup(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	o.AsClient = true
+	connect.SecretNever.For(cmd) // The secret permits no access to groups.
 	return o.withCluster(cmd, func(ctx context.Context, c restore.Cluster) error { return o.commitOffsets(ctx, c, found) })
 }
 

@@ -30,6 +30,7 @@ func statusCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show the age of the backup, what is wrong with it, and restores", Long: statusLong,
 		Args: command.ArgRange(0, 0), Example: "  holdfast archive status\n  holdfast archive status --watch"}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	connect.SecretIfDenied.For(cmd)
 	return o.setHandler(cmd, func(cmd *cobra.Command, _ []string) error {
 		if watch {
 			return a.Watch(cmd, o.status)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
@@ -52,7 +53,7 @@ func canStopCommand(a *app) *cobra.Command {
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until they can be stopped, for at most this long")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }
 
 // parseMemberIDs parses node ids given as separate arguments or separated by commas. It returns them sorted and

@@ -31,7 +31,7 @@ func (a *app) infoCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.Ask(cmd, a.clusterInfo) })}
 	a.OutputFlag(info)
 	a.ClientFlags(info)
-	return info
+	return connect.SecretIfDenied.For(info)
 }
 
 // brokerCommand offers `cluster info` as `broker list`. It is hidden, so that the help describes the command once.

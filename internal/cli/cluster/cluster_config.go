@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
@@ -54,7 +55,7 @@ func (a *app) clusterConfigGetCommand() *cobra.Command {
 		})}
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }
 
 func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []string) error {
@@ -150,6 +151,7 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 			if err != nil {
 				return failure.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}
+			a.declareSecretUse(cmd, changes)
 			ask := a.Ask
 			if a.Streams.InTTY { // a person may take longer than a broker
 				ask = a.AskAfter
@@ -165,6 +167,21 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the request and count what would be deleted, but change nothing")
 	a.ClientFlags(cmd)
 	return cmd
+}
+
+// declareSecretUse lets `cluster config set` use the broker secret to change a security setting, or if it only deletes
+// connection limits. The secret permits no other change.
+func (a *app) declareSecretUse(cmd *cobra.Command, changes []kadm.AlterConfig) {
+	onlyRemovesLimits := true
+	for _, c := range changes {
+		if strings.HasPrefix(c.Name, "security.") {
+			connect.SecretFirst.For(cmd)
+		}
+		onlyRemovesLimits = onlyRemovesLimits && c.Op == kadm.DeleteConfig && strings.HasPrefix(c.Name, "max.connections")
+	}
+	if onlyRemovesLimits {
+		a.RemovedLimits = changes
+	}
 }
 
 // configSet are the flags of `cluster config set`.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -45,7 +46,7 @@ func connectionsCommand(a *app) *cobra.Command {
 	a.CompleteFlag(cmd, "by", cobra.FixedCompletions(report.ConnectionKeys(), cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDeniedOrClosed.For(cmd)
 }
 
 func listConnections(ctx context.Context, a *app, adm *kadm.Client, by []string) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -42,6 +43,7 @@ func (a *app) clusterControllersCommand() *cobra.Command {
 			if !cmd.Flags().Changed("set") {
 				return a.Ask(cmd, a.listControllers)
 			}
+			connect.SecretNever.For(cmd)
 			voters, err := parseVoters(set)
 			if err != nil {
 				return err
@@ -52,7 +54,7 @@ func (a *app) clusterControllersCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&wait, "wait", time.Minute, "how long --set waits for the new voters")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }
 
 // parseVoters reads a list of ids; auto is none.

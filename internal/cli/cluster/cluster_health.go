@@ -70,7 +70,7 @@ func (a *app) clusterHealthCommand() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("wait", "watch")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDeniedOrClosed.For(cmd)
 }
 
 func (a *app) clusterHealth(ctx context.Context, adm *kadm.Client, wait time.Duration) error {

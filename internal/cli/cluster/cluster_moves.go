@@ -53,5 +53,5 @@ func movesCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/rescue/survivor"
@@ -42,7 +43,7 @@ Forced recoveries, and losses of topics in page-cache mode, need no acceptance.`
 func (a *app) lossCommand() *cobra.Command {
 	c := command.Parent("loss", "Show and accept losses and destructive changes", []string{"losses"}, a.lossListCommand(), a.lossAcceptCommand())
 	c.Long = lossLong
-	return c
+	return connect.SecretIfDenied.For(c)
 }
 
 func (a *app) lossListCommand() *cobra.Command {

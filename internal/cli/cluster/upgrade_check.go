@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -47,7 +48,7 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until any one broker may be replaced, for at most this long")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }
 
 // upgradeState is the output of `upgrade-check`.

@@ -41,7 +41,7 @@ func (a *app) checkWithin(cmd *cobra.Command, wait time.Duration, check func(con
 			return err
 		}
 		// A refusal does not end the wait, because a script may be creating the user or its ACLs.
-		if !hasExplained && (connect.IsAccessError(err) || isDenied(err)) {
+		if !hasExplained && !a.SecretLoginWasReset() && (connect.IsAccessError(err) || isDenied(err)) {
 			hasExplained = true
 			a.Say("%v", err)
 			a.Say("trying again for up to %s; check the login and its permissions if this lasts", units.Duration(wait))

@@ -3,6 +3,8 @@ package connect
 import (
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
@@ -24,9 +26,9 @@ type App struct {
 	// was not needed.
 	operatorErr   error
 	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
-	// AsClient keeps a command that manages access from logging in with the broker secret, which permits no access to
-	// records and groups.
-	AsClient bool
+	// RemovedLimits is set by a command that does nothing but delete connection limits. Such a limit can lock out every
+	// client, so the command tries the broker secret first.
+	RemovedLimits []kadm.AlterConfig
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	NoAnswerTimer clock.Timer
 }

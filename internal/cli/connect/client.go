@@ -94,7 +94,7 @@ func (a *App) Admin(ctx context.Context) (*kadm.Client, ops.ClientConfig, error)
 	return adm, c, err
 }
 
-// connect makes a client, and explains a failure. orSecret: see worksAtLimit.
+// connect makes a client, and explains a failure. orSecret: see SecretIfDeniedOrClosed.
 func (a *App) connect(ctx context.Context, c ops.ClientConfig, orSecret bool) (*kadm.Client, error) {
 	cl, links, err := c.NewClient(a.Streams.Clock)
 	if err != nil {

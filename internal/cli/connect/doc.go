@@ -12,7 +12,8 @@
 //	schema_registry.go   which schema registry is used, and with which credentials
 //	known_brokers.go     falling back to other brokers when the given one does not respond
 //	cluster_troubles.go  health problems that are shown when another command fails
-//	operator.go          authentication with the broker secret, for commands that manage users and ACLs
+//	operator.go          authentication with the broker secret
+//	secret_use.go        how a command declares that it may use the broker secret
 //	second_cluster.go    the flags for a second cluster
 //	watch.go             --watch
 //	follow.go            --wait: polling work in the cluster and showing its progress

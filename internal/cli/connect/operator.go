@@ -10,8 +10,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,38 +28,6 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// managesAccess reports whether a command manages users, ACLs, quotas, security settings, mirror links or backups;
-// the commands of showsCluster are excluded. Anyone who can read the broker secret may run these on the broker's
-// machine, even if there is no administrator yet or all logins fail.
-func managesAccess(cmd *cobra.Command) bool {
-	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "
-	if strings.HasPrefix(path, "mirror ") || strings.HasPrefix(path, "archive ") {
-		return !showsCluster(cmd)
-	}
-	if path != "cluster config set " {
-		return strings.HasPrefix(path, "user ") || strings.HasPrefix(path, "acl ") || strings.HasPrefix(path, "quota ")
-	}
-	changed, _ := cmd.Flags().GetStringSlice("delete")
-	return slices.ContainsFunc(append(changed, cmd.Flags().Args()...), func(key string) bool { return strings.HasPrefix(key, "security.") })
-}
-
-// removedLimits returns the config changes of a `cluster config set` that only deletes max.connections limits, and
-// nil for any other command. Such a limit can lock out every client, but not one that authenticates with the broker
-// secret.
-func removedLimits(cmd *cobra.Command) (changes []kadm.AlterConfig) {
-	if cmd.CommandPath() != cmd.Root().Name()+" cluster config set" || cmd.Flags().NArg() > 0 {
-		return nil
-	}
-	keys, _ := cmd.Flags().GetStringSlice("delete") // The error is ignored, because `cluster config set` always has this flag.
-	for _, key := range keys {
-		if !strings.HasPrefix(key, "max.connections") {
-			return nil
-		}
-		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
-	}
-	return changes
-}
-
 // connectToRemove connects with the broker secret in order to delete connection limits. It returns nil if that
 // fails, or if the broker is an older version that does not let such a connection delete them.
 func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
@@ -77,32 +43,31 @@ func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []
 	return adm
 }
 
-// connectFor connects to the cluster for cmd. If no SASL login is configured, commands that manage access or remove
-// connection limits try the broker secret first, and commands that show the cluster's state use the secret only if
-// a normal connection is denied access.
+// connectFor connects to the cluster for cmd, and uses the broker secret as the command has declared.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
 	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
 	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); !refused {
 		a.operatorErr = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
 	}
-	if limits := removedLimits(cmd); len(limits) > 0 && !c.Security.UsesSASL() {
-		if adm := a.connectToRemove(ctx, c, limits); adm != nil {
+	if len(a.RemovedLimits) > 0 && !c.Security.UsesSASL() {
+		if adm := a.connectToRemove(ctx, c, a.RemovedLimits); adm != nil {
 			return adm, nil
 		}
 	}
-	if managesAccess(cmd) && !a.AsClient && !c.Security.UsesSASL() {
+	use := SecretUseOf(cmd)
+	if use == SecretFirst && !c.Security.UsesSASL() {
 		adm, err := a.ConnectAsOperator(ctx, c)
 		if err == nil {
 			return adm, nil
 		}
 		a.operatorErr = err
 	}
-	adm, plainErr := a.connect(ctx, c, worksAtLimit(cmd))
+	adm, plainErr := a.connect(ctx, c, use == SecretIfDeniedOrClosed)
 	barred := IsAccessError(plainErr)
 	if barred && a.operatorErr != nil {
 		return nil, a.addSecretHint(plainErr)
 	}
-	mayTry := showsCluster(cmd) && !c.Security.UsesSASL() && a.operatorErr == nil
+	mayTry := (use == SecretIfDenied || use == SecretIfDeniedOrClosed) && !c.Security.UsesSASL() && a.operatorErr == nil
 	if !mayTry || plainErr != nil && !barred || plainErr == nil && mayDescribeConfigs(ctx, adm) {
 		return adm, plainErr
 	}
@@ -120,37 +85,6 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 	return operator, nil
 }
 
-// showsCluster reports whether a command first connects without the broker secret, and falls back to the secret
-// only if access is denied. Most of these commands show the cluster's state or accept the losses shown.
-func showsCluster(cmd *cobra.Command) bool {
-	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
-	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept", "mirror status",
-		"archive status", "producer list", "producer describe", "producer accept":
-		return true
-	// With --force the command does not contact the source. It reads group offsets, which the broker secret does
-	// not permit, so a normal connection is tried first.
-	case "mirror promote":
-		force, _ := cmd.Flags().GetBool("force")
-		return force
-	// Failback reads records and groups, which the broker secret does not permit, so a normal connection is tried
-	// first.
-	case "mirror move-back":
-		return true
-	case "cluster connections":
-		return true
-	case "cluster controllers":
-		return !cmd.Flags().Changed("set")
-	}
-	return false
-}
-
-// worksAtLimit reports whether a command falls back to the broker secret if every bootstrap broker closes the
-// connection. A broker at max.connections does that, but still accepts the secret from its own machine.
-func worksAtLimit(cmd *cobra.Command) bool {
-	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
-	return path == "cluster connections" || path == "cluster health"
-}
-
 // connectAtLimit connects with the broker secret after a normal connection has failed with `closed`. It returns nil
 // unless the brokers closed that connection and a broker on this machine accepts the secret.
 func (a *App) connectAtLimit(ctx context.Context, c ops.ClientConfig, closed error) *kadm.Client {
@@ -163,6 +97,10 @@ func (a *App) connectAtLimit(ctx context.Context, c ops.ClientConfig, closed err
 	}
 	return adm
 }
+
+// SecretLoginWasReset reports whether the local broker reset the connection during the last login with the secret, as it does
+// while it starts.
+func (a *App) SecretLoginWasReset() bool { return vnet.IsReset(a.operatorErr) }
 
 // mayDescribeConfigs reports whether the client is authorized to describe broker configs. A timeout counts as
 // authorized.

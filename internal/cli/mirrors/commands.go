@@ -26,10 +26,11 @@ const (
 
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
-	return []*cobra.Command{command.Parent("mirror", "Migrate from another cluster with the same offsets, or keep a standby of it",
+	c := command.Parent("mirror", "Migrate from another cluster with the same offsets, or keep a standby of it",
 		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
 		moveGroupCommand(with), offsetsCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with),
-		lossesCommand(with), acceptCommand(with), saveCommand(with), failbackCommand(with))}
+		lossesCommand(with), acceptCommand(with), saveCommand(with), failbackCommand(with))
+	return []*cobra.Command{connect.SecretFirst.For(c)}
 }
 
 type page = connect.Page

@@ -65,7 +65,8 @@ func failbackCommand(a *connect.App) *cobra.Command {
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("give-up", "groups")
 	o.setHandler(cmd, o.prepare, o.work)
-	return cmd
+	// A failback reads records and groups, which the secret does not permit, so a normal connection is tried first.
+	return connect.SecretIfDenied.For(cmd)
 }
 
 func (o *failbackRun) prepare([]string) error {

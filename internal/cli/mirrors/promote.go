@@ -76,6 +76,9 @@ func promoteCommand(a *connect.App) *cobra.Command {
 
 func (o *promoteRun) prepare(cmd *cobra.Command) (err error) {
 	r := &o.promotion
+	if r.Force { // It reads group offsets, which the secret does not permit, so a normal connection is tried first.
+		connect.SecretIfDenied.For(cmd)
+	}
 	if cmd.Flags().Changed("skip-topics") {
 		if r.SkipIn, err = cutover.ParseSelector(o.skipIn); err != nil {
 			return failure.Usagef("--skip-topics: %w", err)

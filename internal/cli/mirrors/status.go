@@ -55,7 +55,7 @@ func statusCommand(a *connect.App) *cobra.Command {
 	o.linkFlag(cmd)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	return cmd
+	return connect.SecretIfDenied.For(cmd)
 }
 
 func fetchStatus(ctx context.Context, a *connect.App, name string) (mirrorcall.Links, error) {

@@ -31,7 +31,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	c := command.Parent("producer", "Show who writes where, and whose sends fail", []string{"producers"},
 		a.listCommand(), a.describeCommand(), a.acceptCommand())
 	c.Long = producerLong
-	return []*cobra.Command{c}
+	return []*cobra.Command{connect.SecretIfDenied.For(c)}
 }
 
 // withFilter adds the flags shared by list, describe and accept to cmd. It makes cmd call `run` with the filter

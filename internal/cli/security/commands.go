@@ -12,5 +12,6 @@ type App struct{ *connect.App }
 // Commands returns the commands that this package adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &App{App: with}
-	return []*cobra.Command{a.aclCommand(), a.userCommand(), a.quotaCommand()}
+	return []*cobra.Command{connect.SecretFirst.For(a.aclCommand()), connect.SecretFirst.For(a.userCommand()),
+		connect.SecretFirst.For(a.quotaCommand())}
 }
