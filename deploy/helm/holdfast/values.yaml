@@ -36,7 +36,7 @@ image:
 
 # Each broker has a volume of its own. Volumes stay when the release is removed.
 storage:
-  # To raise it later, see "Enlarge the volumes" in docs/guide/kubernetes.md.
+  # To raise it later, see "Enlarge the volumes" in docs/reference/kubernetes.md.
   size: 100Gi
   # Empty: the cluster's default class. Choose one that keeps what was synced: records are
   # acknowledged when they are on it.
@@ -114,7 +114,7 @@ auth:
   existingSecret: ""
 
 # After each installation and upgrade, a job runs `holdfast topic apply` and `holdfast user apply`.
-# It deletes nothing. docs/guide/topics.md lists the fields of topics and users.
+# It deletes nothing. docs/guide/topics.md explains topics and users in files.
 apply:
   # Such as {name: orders, partitions: 6, configs: {retention.ms: 30d}}.
   topics: []

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/tests/harness/rig"
+	"holdfast/tests/manual/pages"
 )
 
 // helmUpgrade begins a command that changes values of the release.
@@ -126,7 +127,9 @@ func drain(t *testing.T, r *release) {
 
 func enlargeVolumes(t *testing.T, r *release) {
 	r.withoutRestart(t, func() {
-		r.sh(t, recipe(t, "enlarge-the-volumes"))
+		for _, commands := range pages.Blocks(t, "../reference/kubernetes.md#enlarge-the-volumes", "sh") {
+			r.sh(t, commands)
+		}
 		r.awaitHealth(t, 3)
 	})
 	r.sh(t, "kubectl -n logs get sts logs-holdfast -o jsonpath={..volumeClaimTemplates..storage}", "200Gi")
