@@ -59,7 +59,7 @@ func TestTopicDescribe_SaysWhatIsUnknown(t *testing.T) {
 	})
 	for _, format := range []string{"text", "json"} {
 		hf(t, "", "topic", "describe", "*", "--short", "-O", format, "-b", addr).
-			want(t, 11, "warning: the offsets of 5 of 6 partitions are unknown: its leader has not told the offsets")
+			want(t, 11, "warning: the offsets of 5 of 6 partitions are unknown: the leader has left it out of its answer")
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func TestTopicDelete_NobodyServesIt(t *testing.T) {
 	t.Parallel()
 	c, addr := fake(t, "served", "closed")
-	var forStarts, forEnds atomic.Int32 // start and end offsets are requested concurrently, with separate retries
+	var forStarts, forEnds atomic.Int32 // start and end offsets have separate retries
 	c.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		q := req.(*kmsg.ListOffsetsRequest)

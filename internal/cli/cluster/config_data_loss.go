@@ -106,7 +106,7 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 		}
 		if expires {
 			c := plan.Change{Topic: t.Name, Before: before, Configs: changes}
-			if e := plan.Expire(ctx, adm, c, a.Streams.Clock.Now()); e.Records > 0 || e.Unknown != nil {
+			if e := plan.Expire(ctx, a.Client, c, a.Streams.Clock.Now()); e.Records > 0 || e.Unknown != nil {
 				losses = append(losses, topics.ExpiryText(t.Name, e))
 				continue
 			}

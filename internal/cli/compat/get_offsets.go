@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/compat/options"
+	"holdfast/internal/ops/leaders"
 )
 
 var getOffsetsOptions = options.Spec{
@@ -21,7 +22,7 @@ var getOffsetsOptions = options.Spec{
 	"topic": options.One, "partitions": options.One, "topic-partitions": options.One, "exclude-internal-topics": options.Flag,
 }
 
-var namedTimes = map[string]int64{"latest": timeLatest, "earliest": timeEarliest, "max-timestamp": -3, "earliest-local": -4,
+var namedTimes = map[string]int64{"latest": leaders.End, "earliest": leaders.Start, "max-timestamp": -3, "earliest-local": -4,
 	"latest-tiered": -5, "earliest-pending-upload": -6}
 
 // getOffsets implements kafka-get-offsets.

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/leaders"
 )
 
 // group describes a group of either the classic or the consumer protocol (KIP-848), always in the form of the
@@ -139,7 +140,7 @@ func (c *groupsCall) showOffsets(ctx context.Context, g kadm.DescribedConsumerGr
 	if err != nil || len(owners) == 0 {
 		return err
 	}
-	ends, err := c.offsetsAt(ctx, led, timeLatest)
+	ends, err := c.offsetsAt(ctx, led, leaders.End)
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 
 	"holdfast/internal/cli/compat/options"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/leaders"
 )
 
 var resetOptions = []string{"to-earliest", "to-latest", "to-current", "to-offset", "shift-by", "to-datetime", "by-duration"}
@@ -169,8 +170,8 @@ func (c *groupsCall) resetGroup(ctx context.Context, name string, moved *table) 
 }
 
 func (c *groupsCall) planReset(ctx context.Context, partitions []topicPartition, committed map[topicPartition]int64) (kadm.Offsets, error) {
-	starts, err1 := c.offsetsAt(ctx, partitions, timeEarliest)
-	ends, err2 := c.offsetsAt(ctx, partitions, timeLatest)
+	starts, err1 := c.offsetsAt(ctx, partitions, leaders.Start)
+	ends, err2 := c.offsetsAt(ctx, partitions, leaders.End)
 	known, err := committed, cmp.Or(err1, err2)
 	isByTime := c.target.option == "to-datetime" || c.target.option == "by-duration"
 	if err == nil && isByTime {

@@ -3,17 +3,15 @@ package compat
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
 
-// These are the special timestamps with which ListOffsets requests the end and the start of a partition.
-const (
-	timeLatest   = -1
-	timeEarliest = -2
+	"holdfast/internal/ops/leaders"
 )
 
 type topicPartition struct {
@@ -49,30 +47,21 @@ func (s *session) partitionsWhere(ctx context.Context, passes func(kmsg.Metadata
 // record at or after that time are left out.
 func (s *session) offsetsAt(ctx context.Context, partitions []topicPartition, millis int64) (map[topicPartition]int64, error) {
 	found := map[topicPartition]int64{}
-	if len(partitions) == 0 {
-		return found, nil
-	}
-	q := kmsg.NewPtrListOffsetsRequest()
-	for _, p := range partitions { // One entry per partition is enough, because the client regroups them by leader and topic.
-		asked := kmsg.NewListOffsetsRequestTopicPartition()
-		asked.Partition, asked.Timestamp = p.index, millis
-		q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic,
-			Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked}})
+	var asked []leaders.Partition
+	for _, p := range partitions {
+		asked = append(asked, leaders.Partition{Topic: p.topic, Number: p.index})
 	}
 	return found, s.retry(ctx, func(ctx context.Context) error {
-		answer, err := q.RequestWith(ctx, cancelableRequestor{s.client})
-		if err != nil {
-			return err
-		}
-		for _, t := range answer.Topics {
-			for _, p := range t.Partitions {
-				at := topicPartition{t.Topic, p.Partition}
-				if err := errorForCode(p.ErrorCode, nil); err != nil {
-					return fmt.Errorf("ask for the offset of %s: %w", at, err)
-				}
-				if p.Offset >= 0 {
-					found[at] = p.Offset
-				}
+		listed := leaders.ListOffsetsVia(ctx, cancelableRequestor{s.client}, asked, func(string) int64 { return millis }, s.timeout)
+		for _, at := range partitions {
+			o := listed[at.topic][at.index]
+			switch refusal, isRefused := errors.AsType[*kerr.Error](o.Err); {
+			case isRefused:
+				return fmt.Errorf("ask for the offset of %s: %w", at, errorForCode(refusal.Code, nil))
+			case o.Err != nil:
+				return o.Err
+			case o.Offset >= 0:
+				found[at] = o.Offset
 			}
 		}
 		return nil

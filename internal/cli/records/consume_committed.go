@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
@@ -48,18 +49,19 @@ func (c *consuming) extendPastCorruption(ctx context.Context, cl *kgo.Client, m 
 			if m.Held(topic, number) == 0 || !c.reads(number) {
 				continue
 			}
-			leaders, err := open()
+			t, err := open()
 			if err != nil {
 				return err
 			}
 			written := m.Written[topic][number].Offset
-			switch got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: written, Bytes: 1, Committed: true}); {
-			case errors.Is(err, kerr.KafkaStorageError):
+			f := t.At(number, written, 1)
+			switch t.Fetch(ctx, true, leaders.DownloadWait, f); {
+			case errors.Is(f.Err, kerr.KafkaStorageError):
 				end.Offset = written
-			case err != nil:
-				return position.InPartition(topic, number, err)
+			case f.Err != nil:
+				return position.InPartition(topic, number, f.Err)
 			default: // The corruption may have been repaired in the meantime, so use the current last stable offset.
-				end.Offset = max(end.Offset, min(got.LastStableOffset, written))
+				end.Offset = max(end.Offset, min(f.Got.LastStableOffset, written))
 			}
 			partitions[number] = end
 		}
@@ -128,7 +130,7 @@ func (c *consuming) pollRecords(ctx context.Context, cl *kgo.Client, most int) k
 // reachedEnd reports whether a partition has no records left to print before offset `end`. On any error it returns
 // false; the consuming client hits the same error and reports it.
 func (c *consuming) reachedEnd(ctx context.Context, cl *kgo.Client, topic string, number int32, end int64) bool {
-	leaders, err := scan.OpenTopic(ctx, cl, topic)
+	t, err := scan.OpenTopic(ctx, cl, topic)
 	if err != nil {
 		return false
 	}
@@ -137,17 +139,17 @@ func (c *consuming) reachedEnd(ctx context.Context, cl *kgo.Client, topic string
 		level, bytes = kgo.ReadCommitted(), 4<<20
 	}
 	for from := c.next[topic][number]; from < end; from = c.next[topic][number] {
-		got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: from, Bytes: bytes, Committed: c.o.committed})
-		if err != nil {
+		f := t.At(number, from, bytes)
+		if t.Fetch(ctx, c.o.committed, leaders.DownloadWait, f); f.Err != nil {
 			return false
 		}
-		if c.o.committed && got.LastStableOffset <= from && got.HighWatermark >= c.written[topic][number].Offset {
+		if c.o.committed && f.Got.LastStableOffset <= from && f.Got.HighWatermark >= c.written[topic][number].Offset {
 			// Corrupt records had hidden this open transaction when the end offset was chosen.
-			c.reportOpenTxn(topic, number, got.LastStableOffset)
+			c.reportOpenTxn(topic, number, f.Got.LastStableOffset)
 			return true
 		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: level, Topic: topic, Partition: number}
-		p, next := kgo.ProcessFetchPartition(opts, got, kgo.DefaultDecompressor(), nil)
+		p, next := kgo.ProcessFetchPartition(opts, &f.Got, kgo.DefaultDecompressor(), nil)
 		if p.Err != nil || next <= from || len(p.Records) > 0 && p.Records[0].Offset < end {
 			return false
 		}

@@ -100,7 +100,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 				r.Detail += "; those younger than min.compaction.lag.ms stay for now"
 			}
 		} else {
-			r.Result, r.Detail, err = a.compactTopic(ctx, adm, details[name], !o.noWait)
+			r.Result, r.Detail, err = a.compactTopic(ctx, details[name], !o.noWait)
 		}
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
@@ -135,11 +135,8 @@ const (
 
 // compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish.
 // Other replicas compact once they have caught up.
-func (a *App) compactTopic(ctx context.Context, adm *kadm.Client, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
-	_, ends, err := plan.OffsetRanges(ctx, adm, d.Topic)
-	if err != nil {
-		return "", "", err
-	}
+func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
+	_, ends := plan.OffsetRanges(ctx, a.Client, d)
 	todo := map[plan.Replica]int64{}
 	for _, p := range d.Partitions.Sorted() {
 		end, ok := ends.Lookup(d.Topic, p.Partition)

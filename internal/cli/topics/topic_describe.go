@@ -2,7 +2,6 @@ package topics
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/units"
@@ -151,7 +151,7 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	if err := describeSettings(ctx, adm, list, o.all, &unknown); err != nil {
 		return err
 	}
-	if err := a.describeOffsets(ctx, adm, list, details, &unknown); err != nil {
+	if err := a.describeOffsets(ctx, list, details, &unknown); err != nil {
 		return err
 	}
 	unknown.addSizes(list, Sizes(ctx, adm, list))
@@ -253,28 +253,21 @@ func knownFromBefore(ctx context.Context, open []ops.Door) string {
 
 // describeOffsets adds the first and the last offset of every partition, and the rate of the last minute.
 // The questions go at once, or a leader that does not answer the first would leave no time for the others.
-func (a *App) describeOffsets(ctx context.Context, adm *kadm.Client, list []DescribedTopic, details kadm.TopicDetails,
-	unknown *missingInfo) error {
+func (a *App) describeOffsets(ctx context.Context, list []DescribedTopic, details kadm.TopicDetails, unknown *missingInfo) error {
 	names := namesOf(list)
 	short, cancel := context.WithTimeout(ctx, scaledTimeout(position.OffsetsMax, partitionsOf(list)))
 	defer cancel()
-	var starts, ends, recent kadm.ListedOffsets
-	var failed [2]error
+	var recent kadm.ListedOffsets
 	var all fanout.Group
 	since := a.Streams.Clock.Now().Add(-recentWrites).UnixMilli()
 	var arrivals ops.Reassignments
 	all.Go(func() { arrivals = ops.ReassignmentsIn(short, a.Client, details.Sorted()...) })
-	all.Go(func() { starts, failed[0] = position.ListOffsets(short, adm.ListStartOffsets, names...) })
 	all.Go(func() { recent = offsetsSince(short, a.Conn, list, since) })
-	all.Go(func() { ends, failed[1] = position.ListOffsets(short, adm.ListEndOffsets, names...) })
+	reader := leaders.Reader{Client: a.Client, ListTimeout: position.OffsetsMax}
+	found := reader.ListOffsets(short, leaders.PartitionsOf(details.Sorted()...), leaders.Start, leaders.End)
 	all.Wait()
-	for _, err := range failed {
-		if _, partly := errors.AsType[*kadm.ShardErrors](err); err != nil && !partly && short.Err() == nil {
-			return err
-		}
-	}
 	for i, name := range names {
-		list[i].Partitions = DescribeTopic(details[name], starts, ends).Partitions
+		list[i].Partitions = DescribeTopic(details[name], found[0], found[1]).Partitions
 		list[i].ReplicationFactor = arrivals.ReplicationFactor(details[name])
 		list[i].rateOf(recent)
 	}

@@ -2,13 +2,12 @@ package topicpages
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/console"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -21,72 +20,25 @@ type topicPartition struct {
 // offsetRange is the range of offsets that a consumer can read, from the log start offset to the high watermark.
 type offsetRange struct{ start, end int64 }
 
-// These are the special ListOffsets timestamps that select the end and the start of a log.
-const (
-	latest   = -1
-	earliest = -2
-)
-
 // offsetRangesOf fetches the start and end offsets of the topics' partitions from their leaders. It needs only
 // DESCRIBE permission on the topics. Partitions without a response are omitted.
 func offsetRangesOf(ctx context.Context, r *console.Request, topics []topic) map[topicPartition]offsetRange {
-	led := map[int32][]topicPartition{}
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	var partitions []leaders.Partition
 	for _, t := range topics {
 		for _, p := range t.partitions {
-			if p.Leader >= 0 {
-				led[p.Leader] = append(led[p.Leader], topicPartition{t.name, p.Partition})
-			}
+			partitions = append(partitions, leaders.Partition{Topic: t.name, Number: p.Partition, Leader: p.Leader})
 		}
 	}
-	results := queryBrokers(ctx, slices.Collect(maps.Keys(led)),
-		func(ctx context.Context, id int32) (map[topicPartition]offsetRange, error) {
-			leader := broker(r, id)
-			starts, err := listOffsets(ctx, leader, led[id], earliest)
-			if err != nil {
-				return nil, err
-			}
-			ends, err := listOffsets(ctx, leader, led[id], latest)
-			spans := map[topicPartition]offsetRange{}
-			for at, end := range ends {
-				if start, ok := starts[at]; ok {
-					spans[at] = offsetRange{start, end}
-				}
-			}
-			return spans, err
-		})
+	found := (&leaders.Reader{Client: r.Conn.Client}).ListOffsets(ctx, partitions, leaders.Start, leaders.End)
 	all := map[topicPartition]offsetRange{}
-	for _, spans := range results.byBroker {
-		maps.Copy(all, spans)
+	for _, p := range partitions {
+		if start, end := found[0][p.Topic][p.Number], found[1][p.Topic][p.Number]; start.Err == nil && end.Err == nil {
+			all[topicPartition{p.Topic, p.Number}] = offsetRange{start.Offset, end.Offset}
+		}
 	}
 	return all
-}
-
-// listOffsets sends one ListOffsets request to a leader, and omits partitions with errors from the result.
-// Partitions of the same topic must be adjacent in `places`.
-func listOffsets(ctx context.Context, leader kmsg.Requestor, places []topicPartition, timestamp int64) (map[topicPartition]int64, error) {
-	q := kmsg.NewPtrListOffsetsRequest()
-	for i, at := range places {
-		if i == 0 || places[i-1].topic != at.topic {
-			q.Topics = append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: at.topic})
-		}
-		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = at.partition, timestamp
-		last := &q.Topics[len(q.Topics)-1]
-		last.Partitions = append(last.Partitions, p)
-	}
-	resp, err := q.RequestWith(ctx, leader)
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[topicPartition]int64{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 {
-				offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
-			}
-		}
-	}
-	return offsets, nil
 }
 
 // logDirEntry is one replica's entry in a DescribeLogDirs response: its size and, if requested, its compaction

@@ -9,9 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
@@ -19,13 +17,8 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/kafka"
-)
-
-// These are the special ListOffsets timestamps that select the start and the end of a partition.
-const (
-	atStart = -2
-	atEnd   = -1
 )
 
 // groupCollector collects the committed offsets of groups and the retention facts about their partitions. A
@@ -50,9 +43,10 @@ func addReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster, localOnly boo
 	source := lag.Source{Conn: a, Timeout: 2 * ops.DoorAnswerMax}
 	r.addCommitted(ctx, source)
 	r.addRetention(ctx)
-	r.listOffsets(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return leaders.End },
+		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.End = found })
 	r.keep(func(x risk.GroupPosition) bool { return x.Committed < x.End })
-	r.listOffsets(ctx, func(*risk.Topic) int64 { return atStart },
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return leaders.Start },
 		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { x.Start = found })
 	r.recheckBehind(ctx)
 	r.addAges(ctx, source)
@@ -73,7 +67,7 @@ func (r *groupCollector) addAges(ctx context.Context, source lag.Source) {
 	now := r.conn.Clock.Now()
 	r.listOffsets(ctx, func(t *risk.Topic) int64 {
 		if t.RetentionMs < 0 {
-			return atStart
+			return leaders.Start
 		}
 		return max(0, now.UnixMilli()-risk.AgeOfWarning(t.RetentionMs))
 	}, func(x *risk.GroupPosition, found kafka.Offset, _ int64) {
@@ -89,7 +83,7 @@ func (r *groupCollector) addAges(ctx context.Context, source lag.Source) {
 // store. A topic is reported as unknown if a group has yet to consume such records.
 func (r *groupCollector) takeEvicted(ctx context.Context) map[kafka.TopicPartition][]risk.GroupPosition {
 	localStarts := map[*risk.GroupPosition]kafka.Offset{}
-	r.listOffsets(ctx, func(*risk.Topic) int64 { return int64(kafka.TimestampEarliestLocal) },
+	r.listOffsets(ctx, func(*risk.Topic) int64 { return leaders.LocalStart },
 		func(x *risk.GroupPosition, found kafka.Offset, _ int64) { localStarts[x] = found })
 	taken := map[kafka.TopicPartition][]risk.GroupPosition{}
 	var names []string
@@ -218,34 +212,18 @@ func (r *groupCollector) addRetention(ctx context.Context) {
 // `take` with the result for each of the partition's groups.
 func (r *groupCollector) listOffsets(ctx context.Context, when func(*risk.Topic) int64,
 	take func(x *risk.GroupPosition, found kafka.Offset, ms int64)) {
-	if len(r.all) == 0 {
-		return
-	}
-	q, places := kmsg.NewPtrListOffsetsRequest(), map[string]int{}
+	var partitions []leaders.Partition
 	for at := range r.all {
-		if _, known := places[at.Topic]; !known {
-			places[at.Topic], q.Topics = len(q.Topics), append(q.Topics, kmsg.ListOffsetsRequestTopic{Topic: at.Topic})
-		}
-		p, t := kmsg.NewListOffsetsRequestTopicPartition(), &q.Topics[places[at.Topic]]
-		p.Partition, p.Timestamp = int32(at.Partition), when(r.topics[at.Topic])
-		t.Partitions = append(t.Partitions, p)
+		partitions = append(partitions, leaders.Partition{Topic: at.Topic, Number: int32(at.Partition)})
 	}
-	answered := map[kafka.TopicPartition]bool{}
-	for _, shard := range r.cl.RequestSharded(ctx, q) {
-		if shard.Err != nil {
-			continue
-		}
-		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
-			for _, p := range t.Partitions {
-				at := kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}
-				answered[at] = kerr.ErrorForCode(p.ErrorCode) == nil
-				for i := range r.all[at] {
-					take(&r.all[at][i], kafka.Offset(p.Offset), p.Timestamp)
-				}
-			}
+	found := leaders.ListOffsetsVia(ctx, r.cl, partitions, func(topic string) int64 { return when(r.topics[topic]) }, ops.RequestTimeout)
+	r.dropUnanswered(ctx, "their offsets", func(at kafka.TopicPartition) bool { return found[at.Topic][int32(at.Partition)].Err == nil })
+	for at, list := range r.all {
+		o := found[at.Topic][int32(at.Partition)]
+		for i := range list {
+			take(&list[i], kafka.Offset(o.Offset), o.Timestamp)
 		}
 	}
-	r.dropUnanswered(ctx, "their offsets", func(at kafka.TopicPartition) bool { return answered[at] })
 }
 
 // markerScanMax is the largest lag, in offsets, that is checked for consisting only of transaction markers.

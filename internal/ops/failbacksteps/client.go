@@ -16,15 +16,13 @@ import (
 	"holdfast/internal/copying/mirrorclient"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
 const (
 	fetchBytes = 1 << 20
-	fetchWait  = 250 * time.Millisecond
-	// downloadTries is how often a fetch is repeated while the leader downloads the records.
-	downloadTries = 60
 	// metadataMaxAge is the maximum age of the cached metadata that is used to find a partition's leader.
 	metadataMaxAge = 500 * time.Millisecond
 )
@@ -178,65 +176,47 @@ type target struct {
 func (s clusterClient) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
 	defer cancel()
-	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), metadataMaxAge)
+	p, err := s.locate(ctx, at)
 	if err != nil {
 		return nil, err
+	}
+	return s.client.Broker(int(p.Leader)).Request(ctx, q)
+}
+
+func (s clusterClient) locate(ctx context.Context, at target) (leaders.Partition, error) {
+	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), metadataMaxAge)
+	if err != nil {
+		return leaders.Partition{}, err
 	}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
 			if t.TopicID == at.id && p.Partition == int32(at.Partition) && p.Leader >= 0 {
-				return s.client.Broker(int(p.Leader)).Request(ctx, q)
+				return leaders.Partition{Topic: at.Topic, TopicID: at.id, Number: p.Partition, Leader: p.Leader}, nil
 			}
 		}
 	}
-	return nil, kerr.LeaderNotAvailable
+	return leaders.Partition{}, kerr.LeaderNotAvailable
 }
 
-// These are the isolation levels of a Fetch request.
-const readUncommitted, readCommitted int8 = 0, 1
+// These are the values of fetcher's parameter `committed`.
+const readUncommitted, readCommitted = false, true
 
-func (s clusterClient) fetcher(ctx context.Context, at target, isolation int8) failback.Fetch {
-	return func(from kafka.Offset) (mirrorsource.Fetched, error) {
-		q, want := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		want.Partition, want.FetchOffset, want.PartitionMaxBytes = int32(at.Partition), int64(from), fetchBytes
-		q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, fetchBytes, isolation
-		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.Topic, TopicID: at.id, Partitions: []kmsg.FetchRequestTopicPartition{want}}}
-		answer, err := s.toLeader(ctx, at, q)
-		for try := 0; err == nil && try < downloadTries && isDownloading(answer.(*kmsg.FetchResponse), from); try++ {
-			answer, err = s.toLeader(ctx, at, q)
+func (s clusterClient) fetcher(ctx context.Context, at target, committed bool) failback.Fetch {
+	return func(from kafka.Offset) (got mirrorsource.Fetched, _ error) {
+		ctx, cancel := clock.Within(ctx, s.clock, ops.RequestTimeout)
+		defer cancel()
+		f := leaders.Fetch{From: int64(from), Bytes: fetchBytes}
+		if f.Partition, f.Err = s.locate(ctx, at); f.Err == nil {
+			(&leaders.Reader{Client: s.client}).Fetch(ctx, committed, leaders.DownloadWait, &f)
 		}
-		var f mirrorsource.Fetched
-		if err == nil {
-			f, err = fetchedOf(answer.(*kmsg.FetchResponse))
+		if got.OutOfRange = errors.Is(f.Err, kerr.OffsetOutOfRange); f.Err != nil && !got.OutOfRange {
+			return got, s.failed("read "+at.String(), f.Err)
 		}
-		if err != nil {
-			return f, s.failed("read "+at.String(), err)
+		for _, a := range f.Got.AbortedTransactions {
+			got.Aborted = append(got.Aborted,
+				mirrorsource.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
 		}
-		return f, nil
+		got.Batches = f.Got.RecordBatches
+		return got, nil
 	}
-}
-
-// isDownloading reports whether a leader has sent nothing although it has stable records at the offset `from`. A leader
-// does that while it downloads the records from tiered storage.
-func isDownloading(answer *kmsg.FetchResponse, from kafka.Offset) bool {
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return false
-	}
-	p := &answer.Topics[0].Partitions[0]
-	return p.ErrorCode == 0 && len(p.RecordBatches) == 0 && int64(from) < p.LastStableOffset
-}
-
-func fetchedOf(answer *kmsg.FetchResponse) (f mirrorsource.Fetched, _ error) {
-	if answer.ErrorCode != 0 || len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return f, kerr.ErrorForCode(answer.ErrorCode)
-	}
-	p := &answer.Topics[0].Partitions[0]
-	if p.ErrorCode == kerr.OffsetOutOfRange.Code {
-		return mirrorsource.Fetched{OutOfRange: true}, nil
-	}
-	for _, a := range p.AbortedTransactions {
-		f.Aborted = append(f.Aborted, mirrorsource.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
-	}
-	f.Batches = p.RecordBatches
-	return f, kerr.ErrorForCode(p.ErrorCode)
 }

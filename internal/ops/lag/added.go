@@ -62,7 +62,7 @@ func (g *Group) uncommitted() (topics []kmsg.OffsetFetchRequestGroupTopic) {
 			continue
 		}
 		if len(topics) == 0 || topics[len(topics)-1].Topic != p.Topic {
-			topics = append(topics, kmsg.OffsetFetchRequestGroupTopic{Topic: p.Topic, TopicID: p.route.topic})
+			topics = append(topics, kmsg.OffsetFetchRequestGroupTopic{Topic: p.Topic, TopicID: p.route.TopicID})
 		}
 		last := &topics[len(topics)-1]
 		last.Partitions = append(last.Partitions, p.Partition)
@@ -75,7 +75,7 @@ func (g *Group) uncommitted() (topics []kmsg.OffsetFetchRequestGroupTopic) {
 func (g *Group) applyStarts(topics []kmsg.OffsetFetchResponseGroupTopic) {
 	names := map[[16]byte]string{} // OffsetFetch names topics only by their ids from version 10 on.
 	for _, p := range g.Offsets {
-		names[p.route.topic] = p.Topic
+		names[p.route.TopicID] = p.Topic
 	}
 	for _, t := range topics {
 		for _, told := range t.Partitions {

@@ -16,8 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops/fanout"
-	"holdfast/internal/ops/position"
-	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/ops/leaders"
 )
 
 // ReadBudget limits how much FindAges reads. A field that is 0 sets no limit.
@@ -33,13 +32,14 @@ type ReadBudget struct {
 const (
 	probesAtOnce = 64
 	probeBytes   = 32 << 10
+	probeWait    = 1500 * time.Millisecond // probeWait is how long a fetch waits for evicted records.
 )
 
 // probe is a search for the first record at or after an offset, in order to learn its timestamp. Groups with the
 // same committed offset share one probe.
 type probe struct {
 	TopicPartition
-	route           route
+	route           leaders.Partition
 	next, end       int64
 	localStart      int64 // localStart is the first offset on the leader's disk, or 0 if it was not looked up.
 	outcome         outcome
@@ -81,17 +81,17 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 		at := start{p.TopicPartition, max(p.Committed, p.Start)}
 		if probes[at] == nil {
 			probes[at] = &probe{TopicPartition: p.TopicPartition, route: p.route, next: at.offset, end: p.End}
-			byLeader[p.route.leader] = append(byLeader[p.route.leader], probes[at])
+			byLeader[p.route.Leader] = append(byLeader[p.route.Leader], probes[at])
 		}
 		of[p] = probes[at]
 	}
 	var all fanout.Group
-	for leader, some := range byLeader {
+	for _, some := range byLeader { // Each leader has its own budget, and must not delay the others.
 		all.Go(func() {
 			if e.LocalOnly {
 				some = s.withoutEvicted(ctx, some)
 			}
-			s.read(ctx, leader, some, e.Bytes)
+			s.read(ctx, some, e.Bytes)
 		})
 	}
 	all.Wait()
@@ -119,12 +119,11 @@ func (s Source) FindAges(ctx context.Context, list []Group, e ReadBudget) {
 // withoutEvicted ends the probes for evicted records, and returns the others. A probe is kept if its leader does not
 // report where the local log starts.
 func (s Source) withoutEvicted(ctx context.Context, probes []*probe) []*probe {
-	numbers, starts := map[string][]int32{}, kadm.ListedOffsets{}
+	var routes []leaders.Partition
 	for _, q := range queuesOf(probes) {
-		p := (*q)[0]
-		numbers[p.Topic] = append(numbers[p.Topic], p.Partition)
+		routes = append(routes, (*q)[0].route)
 	}
-	s.listOffsets(ctx, &logOffsets{}, starts, offsetsRequest(numbers, int64(kafka.TimestampEarliestLocal), 0))
+	starts := s.reader().ListOffsets(ctx, routes, leaders.LocalStart)[0]
 	for _, p := range probes {
 		if start, ok := starts.Lookup(p.Topic, p.Partition); ok && start.Err == nil {
 			p.localStart = start.Offset
@@ -201,75 +200,25 @@ func queuesOf(probes []*probe) (list []*probeQueue) {
 
 // read fetches from one leader until every probe has an outcome, a response brings no progress, or bytesMax bytes
 // were read.
-func (s Source) read(ctx context.Context, leader int32, probes []*probe, bytesMax int) {
+func (s Source) read(ctx context.Context, probes []*probe, bytesMax int) {
 	decompressor, _ := s.Conn.Client.OptValue(kgo.WithDecompressor).(kgo.Decompressor) // Every client has a decompressor.
 	var open []*probeQueue
 	waiting := queuesOf(probes)
 	for bytes, moved := 0, true; moved && len(open)+len(waiting) > 0 && (bytesMax == 0 || bytes < bytesMax); {
 		room := min(probesAtOnce-len(open), len(waiting))
 		open, waiting = append(open, waiting[:room]...), waiting[room:]
-		answer, err := s.fetch(ctx, leader, fetchRequest(open))
-		if err != nil {
-			return
-		}
-		asked, names := map[TopicPartition]*probeQueue{}, map[[16]byte]string{}
+		var list []*leaders.Fetch
 		for _, q := range open {
-			p := (*q)[0]
-			asked[p.TopicPartition], names[p.route.topic] = q, p.Topic
+			list = append(list, &leaders.Fetch{Partition: (*q)[0].route, From: (*q)[0].next, Bytes: probeBytes})
 		}
+		s.reader().Fetch(ctx, false, probeWait, list...)
 		moved = false
-		for _, t := range answer.Topics {
-			for _, part := range t.Partitions {
-				if q := asked[TopicPartition{cmp.Or(t.Topic, names[t.TopicID]), part.Partition}]; q != nil && len(*q) > 0 {
-					moved = q.take(part, decompressor) || moved
-					bytes += len(part.RecordBatches)
-				}
-			}
+		for i, f := range list {
+			moved = open[i].take(f.Got, decompressor) || moved
+			bytes += len(f.Got.RecordBatches)
 		}
 		open = slices.DeleteFunc(open, func(q *probeQueue) bool { return len(*q) == 0 })
 	}
-}
-
-// downloadWaitMillis is how long a leader may wait for evicted records that it has to download first.
-const downloadWaitMillis = 1500
-
-// fetch sends a request that does not wait. If the response has neither records nor an error, the records may be
-// evicted, so fetch asks once more and lets the leader wait.
-func (s Source) fetch(ctx context.Context, leader int32, q *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-	defer cancel()
-	answer, err := q.RequestWith(ctx, s.Conn.Client.Broker(int(leader)))
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range answer.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode != 0 || len(p.RecordBatches) > 0 {
-				return answer, nil
-			}
-		}
-	}
-	again := *q
-	again.MinBytes, again.MaxWaitMillis = 1, downloadWaitMillis
-	return again.RequestWith(ctx, s.Conn.Client.Broker(int(leader)))
-}
-
-// fetchBytes is far above what the probes ask for, because it also limits how many evicted blocks of 1 MiB a leader
-// downloads at once.
-const fetchBytes = 16 << 20
-
-// fetchRequest builds a Fetch request that starts at the offset of the first probe of each partition.
-func fetchRequest(queues []*probeQueue) *kmsg.FetchRequest {
-	topics := map[string]kmsg.FetchRequestTopic{}
-	for _, q := range queues {
-		p, part := (*q)[0], kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, p.next, probeBytes
-		topics[p.Topic] = kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.route.topic,
-			Partitions: append(topics[p.Topic].Partitions, part)}
-	}
-	q := kmsg.NewPtrFetchRequest()
-	q.MaxBytes, q.SessionEpoch, q.Topics = fetchBytes, -1, slices.Collect(maps.Values(topics))
-	return q
 }
 
 // timeOf returns the timestamp of a record. The result is zero if the record has no timestamp (-1), or if the batch

@@ -3,7 +3,6 @@ package lag
 import (
 	"context"
 	"iter"
-	"sync"
 )
 
 // LagsInBatches aims for batchSize partitions and members per batch, each of which takes about 1 KiB while the lags
@@ -16,7 +15,7 @@ const (
 // LagsInBatches calls Lags for a few groups at a time, to limit memory. A leader that times out in one batch is not
 // queried for later batches.
 func (s Source) LagsInBatches(ctx context.Context, names []string) iter.Seq[[]Group] {
-	s.timedOut = &sync.Map{}
+	s.sharedReader = s.reader()
 	return func(yield func([]Group) bool) {
 		for rest, n := names, batchGroupsFirst; len(rest) > 0; {
 			piece := s.Lags(ctx, rest[:min(n, len(rest))])
@@ -41,19 +40,4 @@ func (g *Group) Size() int {
 		text += len(g.Offsets[i].Metadata)
 	}
 	return len(g.Offsets) + len(g.Members) + text>>10
-}
-
-// unlessTimedOut calls `ask` to query a leader, unless that leader has timed out before. It remembers a timeout
-// only if s.timedOut is not nil.
-func (s Source) unlessTimedOut(ctx context.Context, leader int32, ask func()) {
-	if s.timedOut == nil {
-		ask()
-		return
-	}
-	if _, isSilent := s.timedOut.Load(leader); isSilent {
-		return
-	}
-	if ask(); ctx.Err() != nil {
-		s.timedOut.Store(leader, true)
-	}
 }

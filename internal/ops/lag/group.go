@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/sharesettings"
 )
 
@@ -131,7 +132,7 @@ type PartitionLag struct {
 	Queue *ShareStats        `json:"queue,omitempty"`
 	Stuck *healthcheck.Stuck `json:"stuck,omitempty"`
 
-	route    route
+	route    leaders.Partition
 	progress clienthistory.Progress
 	// nextRecord is the offset of the oldest unconsumed record, which may follow transaction markers. FindAges sets it.
 	nextRecord int64

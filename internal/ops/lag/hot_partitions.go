@@ -2,9 +2,13 @@ package lag
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops/leaders"
 )
 
 // A partition is hot if it has received at least hotRecords records within hotWindow, more than half of its topic's,
@@ -32,13 +36,11 @@ func (s Source) FindHotPartitions(ctx context.Context, list []Group) {
 		if len(topics) == 0 {
 			continue
 		}
-		numbers, firsts := map[string][]int32{}, kadm.ListedOffsets{}
-		for topic, partitions := range topics {
-			for _, p := range partitions {
-				numbers[topic] = append(numbers[topic], p.Partition)
-			}
+		var routes []leaders.Partition
+		for _, p := range slices.Concat(slices.Collect(maps.Values(topics))...) {
+			routes = append(routes, p.route)
 		}
-		s.listOffsets(ctx, &logOffsets{}, firsts, offsetsRequest(numbers, max(0, s.Conn.Clock.Now().UnixMilli()-windowMs), 0))
+		firsts := s.reader().ListOffsets(ctx, routes, max(0, s.Conn.Clock.Now().UnixMilli()-windowMs))[0]
 		for _, partitions := range topics {
 			markHot(partitions, firsts, windowMs)
 		}

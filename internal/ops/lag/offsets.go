@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,24 +14,17 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/security/access"
 )
 
 var errGone = errors.New("the partition no longer exists")
 
-// route holds the leader and the topic id that are needed to fetch from a partition.
-type route struct {
-	leader int32
-	topic  [16]byte
-}
-
 // logOffsets holds the log start, end and last stable offsets of partitions. Every existing partition has an entry
 // in `ends`, which may be an error.
 type logOffsets struct {
-	mu                    sync.Mutex // mu guards the offsets while the leaders are queried concurrently.
 	starts, ends, stables kadm.ListedOffsets
-	routes                map[TopicPartition]route
+	routes                map[TopicPartition]leaders.Partition
 	// topics maps each topic to its metadata error, which is nil if its partitions are known.
 	topics map[string]error
 	err    error // err is the error of the whole metadata request.
@@ -47,14 +41,12 @@ func (m *logOffsets) endOffsetError(p TopicPartition) error {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), err == nil && !exists:
 		return errGone
 	}
-	return explainTimeout(cmp.Or(err, end.Err))
+	return cmp.Or(err, end.Err)
 }
 
-// fetchLogOffsets fetches the log start, end and last stable offsets of all partitions of the topics. Each leader
-// is queried separately, so that an unresponsive leader does not delay the others.
+// fetchLogOffsets fetches the log start, end and last stable offsets of all partitions of the topics.
 func (s Source) fetchLogOffsets(ctx context.Context, topics []string) *logOffsets {
-	m := &logOffsets{starts: kadm.ListedOffsets{}, ends: kadm.ListedOffsets{}, stables: kadm.ListedOffsets{},
-		routes: map[TopicPartition]route{}, topics: map[string]error{}}
+	m := &logOffsets{routes: map[TopicPartition]leaders.Partition{}, topics: map[string]error{}}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	q := kmsg.NewPtrMetadataRequest()
@@ -73,75 +65,17 @@ func (s Source) fetchLogOffsets(ctx context.Context, topics []string) *logOffset
 	if m.err = err; err != nil {
 		return m
 	}
-	var all fanout.Group
-	for leader, led := range m.applyMetadata(answer) {
-		ask := func() {
-			const earliest, latest, committedOnly = -2, -1, 1
-			s.listOffsets(ctx, m, m.starts, offsetsRequest(led, earliest, 0))
-			s.listOffsets(ctx, m, m.ends, offsetsRequest(led, latest, 0))
-			s.listOffsets(ctx, m, m.stables, offsetsRequest(led, latest, committedOnly))
-		}
-		all.Go(func() { s.unlessTimedOut(ctx, leader, ask) })
-	}
-	all.Wait()
-	return m
-}
-
-// applyMetadata records which partitions exist, and returns their numbers by leader and topic.
-func (m *logOffsets) applyMetadata(answer *kmsg.MetadataResponse) map[int32]map[string][]int32 {
-	led := map[int32]map[string][]int32{}
 	for _, t := range answer.Topics {
 		topic := display.Deref(t.Topic)
 		m.topics[topic] = kerr.ErrorForCode(t.ErrorCode)
 		for _, p := range t.Partitions {
-			end := kadm.ListedOffset{Topic: topic, Partition: p.Partition, Err: kerr.LeaderNotAvailable}
-			if p.Leader >= 0 {
-				if led[p.Leader] == nil {
-					led[p.Leader] = map[string][]int32{}
-				}
-				led[p.Leader][topic] = append(led[p.Leader][topic], p.Partition)
-				m.routes[TopicPartition{topic, p.Partition}] = route{p.Leader, t.TopicID}
-				end.Err = errNoAnswer
-			}
-			display.Put(m.ends, topic, p.Partition, end)
+			at := TopicPartition{topic, p.Partition}
+			m.routes[at] = leaders.Partition{Topic: topic, TopicID: t.TopicID, Number: p.Partition, Leader: p.Leader}
 		}
 	}
-	return led
-}
-
-func offsetsRequest(partitions map[string][]int32, timestamp int64, isolation int8) *kmsg.ListOffsetsRequest {
-	q := kmsg.NewPtrListOffsetsRequest()
-	q.IsolationLevel = isolation
-	for topic, numbers := range partitions {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, number := range numbers {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.Timestamp = number, timestamp
-			t.Partitions = append(t.Partitions, p)
-		}
-		q.Topics = append(q.Topics, t)
-	}
-	return q
-}
-
-// listOffsets sends a ListOffsets request and stores the results in `into`. The client retries at the new leader if
-// the leadership has moved.
-func (s Source) listOffsets(ctx context.Context, m *logOffsets, into kadm.ListedOffsets, q *kmsg.ListOffsetsRequest) {
-	shards := s.Conn.Client.RequestSharded(ctx, q)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, shard := range shards {
-		answer, ok := shard.Resp.(*kmsg.ListOffsetsResponse)
-		if !ok || shard.Err != nil {
-			continue
-		}
-		for _, t := range answer.Topics {
-			for _, p := range t.Partitions {
-				display.Put(into, t.Topic, p.Partition,
-					kadm.ListedOffset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset, Err: kerr.ErrorForCode(p.ErrorCode)})
-			}
-		}
-	}
+	found := s.reader().ListOffsets(ctx, slices.Collect(maps.Values(m.routes)), leaders.Start, leaders.End, leaders.Stable)
+	m.starts, m.ends, m.stables = found[0], found[1], found[2]
+	return m
 }
 
 // OffsetRanges returns the log start offset and the end offset of each partition of a topic. If either offset is

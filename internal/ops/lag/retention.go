@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/leaders"
 )
 
 // PastRetention returns the partitions in which the record at the given offset is already past the topic's
@@ -55,7 +56,7 @@ func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int
 	m := s.fetchLogOffsets(ctx, []string{topic.Name})
 	var partitions kadm.TopicsSet
 	partitions.Add(topic.Name, slices.Collect(maps.Keys(m.ends[topic.Name]))...)
-	evicted := s.evictedBytes(ctx, topic.Name, m.starts)
+	evicted := s.evictedBytes(ctx, topic.Name, m)
 	brokers, _ := adm.DescribeAllLogDirs(ctx, partitions)
 	brokers.Each(func(dir kadm.DescribedLogDir) {
 		dir.Topics.Each(func(p kadm.DescribedLogDirPartition) {
@@ -72,15 +73,15 @@ func (s Source) keptFrom(ctx context.Context, topic kadm.ResourceConfig) map[int
 
 // evictedBytes estimates the size of each partition's evicted records, which retention.bytes also counts. It omits the
 // partitions for which that size is not known.
-func (s Source) evictedBytes(ctx context.Context, topic string, starts kadm.ListedOffsets) map[int32]int64 {
+func (s Source) evictedBytes(ctx context.Context, topic string, m *logOffsets) map[int32]int64 {
 	bytes := map[int32]int64{}
 	for _, tiered := range ops.TieredTopics(ctx, s.Conn) {
 		if tiered.Topic != topic || tiered.IsDeleted {
 			continue
 		}
-		locals, _ := s.admin().ListLocalLogStartOffsets(ctx, topic)
+		locals := s.reader().ListOffsets(ctx, slices.Collect(maps.Values(m.routes)), leaders.LocalStart)[0]
 		locals.Each(func(local kadm.ListedOffset) {
-			if start, has := starts.Lookup(topic, local.Partition); has && start.Err == nil && local.Err == nil {
+			if start, has := m.starts.Lookup(topic, local.Partition); has && start.Err == nil && local.Err == nil {
 				bytes[local.Partition] = tiered.BytesOf(max(0, local.Offset-start.Offset))
 			}
 		})

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -20,9 +20,12 @@ type Source struct {
 	// Timeout limits each round of requests, so that an unresponsive broker does not prevent the other results from
 	// being shown.
 	Timeout time.Duration
-	// timedOut holds the ids of the leaders that have timed out and are not queried again. If it is nil, every
-	// leader is always queried.
-	timedOut *sync.Map
+	// sharedReader, if not nil, is used for all rounds, so that a leader that has timed out is not queried again.
+	sharedReader *leaders.Reader
+}
+
+func (s Source) reader() *leaders.Reader {
+	return cmp.Or(s.sharedReader, &leaders.Reader{Client: s.Conn.Client, ListTimeout: s.Timeout})
 }
 
 func (s Source) admin() *kadm.Client { return kadm.NewClient(s.Conn.Client) }

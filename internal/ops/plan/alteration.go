@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
@@ -137,7 +138,7 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 		a.addUnknown(a.Compaction.Unknown)
 	}
 	if len(a.Limits) > 0 {
-		a.Expiry = Expire(ctx, kadm.NewClient(conn.Client), a.Change, conn.Clock.Now())
+		a.Expiry = Expire(ctx, conn.Client, a.Change, conn.Clock.Now())
 		a.addUnknown(a.Expiry.Unknown)
 	}
 	if a.Expiry.Records > 0 {
@@ -204,12 +205,13 @@ func (a TopicAlteration) Kinds() []Kind {
 
 // Expire counts the existing records that retention will delete under the new settings. Records that are kept for
 // the groups in retention.groups are not counted.
-func Expire(ctx context.Context, adm *kadm.Client, c Change, now time.Time) Expiry {
+func Expire(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Expiry {
 	e, value := Expiry{}, c.Before.after(c.Configs)
 	if !strings.Contains(value(PolicyKey), "delete") {
 		return e
 	}
-	kept, unknown := spansOf(ctx, adm, c.Topic)
+	adm := kadm.NewClient(cl)
+	kept, unknown := spansOf(ctx, cl, c.Topic)
 	e.Unknown = unknown
 	if c.Before.IsCompacted() { // Compaction may have removed the records at the first offsets.
 		first, _ := offsetsAfter(ctx, adm, c.Topic, 0, kept) // If this request fails, the count is merely too high.

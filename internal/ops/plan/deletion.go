@@ -72,9 +72,8 @@ func DeleteTopics(ctx context.Context, conn *ops.Conn, q DeletionRequest) (Delet
 	if err := Refresh(ctx, conn.Client, q.Topics...); err != nil {
 		return Deletion{}, err
 	}
-	adm := kadm.NewClient(conn.Client)
-	starts, ends, err := OffsetRanges(ctx, adm, q.Topics...)
-	if err != nil {
+	starts, ends := OffsetRanges(ctx, conn.Client, details.Sorted()...)
+	if err := ctx.Err(); err != nil {
 		return Deletion{}, err
 	}
 	d := Deletion{conn: conn, now: q.Now}
@@ -90,7 +89,7 @@ func DeleteTopics(ctx context.Context, conn *ops.Conn, q DeletionRequest) (Delet
 	if slices.ContainsFunc(q.Topics, func(topic string) bool { return settings[topic].Values[config.DeadLettersKey] == "true" }) {
 		d.findDeadLetterGroups(ctx)
 	}
-	found := unreadIn(ctx, adm, losses...)
+	found := unreadIn(ctx, kadm.NewClient(conn.Client), losses...)
 	for i, t := range d.Topics {
 		d.Topics[i].Unread = found.byTopic[t.Topic]
 	}

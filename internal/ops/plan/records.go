@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 )
 
@@ -35,20 +35,12 @@ func Refresh(ctx context.Context, cl *kgo.Client, topics ...string) error {
 }
 
 // OffsetRanges fetches the log start offsets and end offsets of the topics, for counting their records. Unavailable
-// partitions are left out, so that they do not delay the result for the others.
-func OffsetRanges(ctx context.Context, adm *kadm.Client, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
-	short, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+// partitions have an error, and delay the result by at most position.OffsetsMax.
+func OffsetRanges(ctx context.Context, cl *kgo.Client, topics ...kadm.TopicDetail) (starts, ends kadm.ListedOffsets) {
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	var asking fanout.Group
-	var noStarts error
-	asking.Go(func() { starts, noStarts = position.ListOffsets(short, adm.ListStartOffsets, topics...) })
-	ends, err = position.ListOffsets(short, adm.ListEndOffsets, topics...)
-	asking.Wait()
-	err = cmp.Or(err, noStarts)
-	if some, part := errors.AsType[*kadm.ShardErrors](err); part && some != nil || short.Err() != nil {
-		err = ctx.Err()
-	}
-	return starts, ends, err
+	found := (&leaders.Reader{Client: cl}).ListOffsets(ctx, leaders.PartitionsOf(topics...), leaders.Start, leaders.End)
+	return found[0], found[1]
 }
 
 // span is the half-open range of offsets [from, to).
@@ -88,15 +80,12 @@ func spansIn(t kadm.TopicDetail, starts, ends kadm.ListedOffsets) (spans map[int
 	return spans, unknown
 }
 
-func spansOf(ctx context.Context, adm *kadm.Client, topic string) (spans map[int32]span, unknown error) {
-	details, err := adm.ListTopicsWithInternal(ctx, topic)
+func spansOf(ctx context.Context, cl *kgo.Client, topic string) (spans map[int32]span, unknown error) {
+	details, err := kadm.NewClient(cl).ListTopicsWithInternal(ctx, topic)
 	if err := cmp.Or(err, details[topic].Err); err != nil {
 		return nil, position.InPartition(topic, -1, err)
 	}
-	starts, ends, err := OffsetRanges(ctx, adm, topic)
-	if err != nil {
-		return nil, err
-	}
+	starts, ends := OffsetRanges(ctx, cl, details[topic])
 	return spansIn(details[topic], starts, ends)
 }
 

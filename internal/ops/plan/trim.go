@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/protocol/kafka"
 )
@@ -70,7 +72,7 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 		return Trim{}, position.InPartition(q.Topic, -1, err)
 	}
 	adm, topic := kadm.NewClient(conn.Client), details[q.Topic]
-	steps, err := q.steps(ctx, adm)
+	steps, err := q.steps(ctx, conn.Client, topic)
 	if err != nil {
 		return Trim{}, err
 	}
@@ -105,44 +107,20 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 	return t, nil
 }
 
-type offsetLister func(context.Context, ...string) (kadm.ListedOffsets, error)
-
-// list fetches offsets. Partitions that the request leaves out need no leader, because a trim must be able to free disk
-// space while brokers are down.
-func (q TrimRequest) list(ctx context.Context, ask offsetLister) (kadm.ListedOffsets, error) {
-	listed, err := ask(ctx, q.Topic)
-	isMissing := func(p int32) bool { x, ok := listed.Lookup(q.Topic, p); return !ok || x.Err != nil }
-	_, partly := errors.AsType[*kadm.ShardErrors](err)
-	if partly && len(q.Partitions) > 0 && !slices.ContainsFunc(q.Partitions, isMissing) {
-		return listed, nil
-	}
-	return listed, err
-}
-
-// steps returns the step of each requested partition, in the order of the partitions.
-func (q TrimRequest) steps(ctx context.Context, adm *kadm.Client) (steps []TrimStep, err error) {
-	listers := []offsetLister{adm.ListStartOffsets, adm.ListEndOffsets}
+// steps returns the step of each requested partition, in the order of the partitions. The others need no leader, because a
+// trim must be able to free disk space while brokers are down.
+func (q TrimRequest) steps(ctx context.Context, cl *kgo.Client, topic kadm.TopicDetail) (steps []TrimStep, err error) {
+	partitions := slices.DeleteFunc(leaders.PartitionsOf(topic), func(p leaders.Partition) bool {
+		return len(q.Partitions) > 0 && !slices.Contains(q.Partitions, p.Number)
+	})
+	timestamps := []int64{leaders.Start, leaders.End}
 	if q.Time != nil {
-		listers = append(listers, func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-			return adm.ListOffsetsAfterMilli(ctx, q.Time.UnixMilli(), topics...)
-		})
+		timestamps = append(timestamps, max(0, q.Time.UnixMilli()))
 	}
 	// The last stable offsets come last, so that records written meanwhile are not mistaken for an open transaction.
-	listers = append(listers, adm.ListCommittedOffsets)
-	listed := make([]kadm.ListedOffsets, len(listers))
-	for i, ask := range listers {
-		if listed[i], err = q.list(ctx, ask); err != nil {
-			return nil, err
-		}
-	}
-	ends := listed[1][q.Topic]
-	if len(ends) == 0 {
-		return nil, fmt.Errorf("no partition of topic %s answers", q.Topic)
-	}
-	for _, p := range slices.Sorted(maps.Keys(ends)) {
-		if len(q.Partitions) > 0 && !slices.Contains(q.Partitions, p) {
-			continue
-		}
+	reader := leaders.Reader{Client: cl, ListTimeout: ops.RequestTimeout}
+	listed := reader.ListOffsets(ctx, partitions, append(timestamps, leaders.Stable)...)
+	for _, p := range slices.Sorted(maps.Keys(listed[0][q.Topic])) {
 		at := make([]int64, len(listed))
 		for i := range listed {
 			if at[i], err = offsetOf(listed[i], q.Topic, p); err != nil {
@@ -151,7 +129,7 @@ func (q TrimRequest) steps(ctx context.Context, adm *kadm.Client) (steps []TrimS
 		}
 		start, end, stable := at[0], at[1], at[len(at)-1]
 		step := TrimStep{Partition: p, Start: start, Target: end}
-		if q.Time != nil {
+		if q.Time != nil && at[2] >= 0 { // Otherwise every record before `end` is older.
 			step.Target = at[2]
 		}
 		if step, err = q.limit(step, end, stable); err != nil {
@@ -160,7 +138,7 @@ func (q TrimRequest) steps(ctx context.Context, adm *kadm.Client) (steps []TrimS
 		steps = append(steps, step)
 	}
 	if len(steps) == 0 {
-		return nil, failure.Usagef("-p: topic %s has %d partitions", q.Topic, len(ends))
+		return nil, failure.Usagef("-p: topic %s has %d partitions", q.Topic, len(topic.Partitions))
 	}
 	return steps, nil
 }

@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,13 +15,39 @@ import (
 	"holdfast/internal/ops"
 )
 
-func TestTrim_NeedsOnlyTheLeadersOfItsPartitions(t *testing.T) {
-	ask := func(context.Context, ...string) (kadm.ListedOffsets, error) {
-		return kadm.ListedOffsets{"t": {0: {}}}, &kadm.ShardErrors{}
+// halfLedTopic returns a topic whose partition 0 has records with the timestamps 10 and 20, and whose partition 1 has no leader.
+func halfLedTopic(t *testing.T) (*kgo.Client, kadm.TopicDetail) {
+	c := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
+	t.Cleanup(c.Close)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.ListenAddrs()...))
+	if err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(cl.Close)
+	for _, ms := range []int64{10, 20} {
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Timestamp: time.UnixMilli(ms)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return cl, kadm.TopicDetail{Topic: "t", Partitions: kadm.PartitionDetails{0: {}, 1: {Partition: 1, Leader: -1}}}
+}
+
+func TestTrim_NeedsOnlyTheLeadersOfItsPartitions(t *testing.T) {
+	cl, topic := halfLedTopic(t)
 	for _, partitions := range [][]int32{{0}, {0, 1}, nil} {
-		if _, err := (TrimRequest{Topic: "t", Partitions: partitions}).list(t.Context(), ask); (err == nil) != (len(partitions) == 1) {
+		q := TrimRequest{Topic: "t", Partitions: partitions}
+		if _, err := q.steps(t.Context(), cl, topic); (err == nil) != (len(partitions) == 1) {
 			t.Errorf("-p %v: failed: %t", partitions, err != nil)
+		}
+	}
+}
+
+func TestTrim_UpToATimeKeepsTheLaterRecords(t *testing.T) {
+	cl, topic := halfLedTopic(t)
+	for ms, want := range map[int64]int64{-1: 0, 10: 0, 20: 1, 21: 2} {
+		steps, err := TrimRequest{Topic: "t", Partitions: []int32{0}, Time: new(time.UnixMilli(ms))}.steps(t.Context(), cl, topic)
+		if err != nil || steps[0].Target != want {
+			t.Errorf("up to %d ms: %+v, %v; want offset %d", ms, steps, err, want)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/record"
@@ -116,7 +117,7 @@ func (c *cluster) offsetsOf(ctx context.Context, name string) (x topicOffsets, s
 			return fmt.Errorf("topic %s: %w", name, kerr.TopicAuthorizationFailed)
 		}
 		all := slices.Sorted(maps.Keys(t.Partitions))
-		starts, ends := t.Bounds(ctx, all)
+		starts, ends := t.List(ctx, all, leaders.Start), t.List(ctx, all, leaders.Stable)
 		x, silent = topicOffsets{t.ID, make([]int64, len(all)), make([]int64, len(all))}, map[int32]error{}
 		var last error
 		for i, p := range all {
@@ -160,9 +161,9 @@ func (c *cluster) eachBatch(ctx context.Context, l topicRef, s span, take func(r
 		}
 		var batches []scan.Batch
 		err := c.withSameTopic(ctx, l, func(ctx context.Context, t *scan.Topic) (err error) {
-			batches, err = scan.FetchBatches(ctx, t, scan.Fetch{Partition: s.partition, From: s.from, Bytes: fetchBytes})
+			batches, err = scan.FetchBatches(ctx, t, t.At(s.partition, s.from, fetchBytes))
 			if errors.Is(err, kerr.OffsetOutOfRange) {
-				starts, _ := t.Bounds(ctx, []int32{s.partition})
+				starts := t.List(ctx, []int32{s.partition}, leaders.Start)
 				if start := starts[s.partition]; start.Err == nil && start.Offset > s.from {
 					s.from, err = start.Offset, nil
 				}

@@ -92,7 +92,7 @@ func (r *run) batchAt(ctx context.Context, at topicPartition, offset int64) (bat
 	if !slices.ContainsFunc(r.windows[at], has) {
 		var batches []scan.Batch
 		err := r.withTopic(ctx, at.topic, func(ctx context.Context, t *scan.Topic) (err error) {
-			batches, err = scan.FetchBatches(ctx, t, scan.Fetch{Partition: at.partition, From: offset, Bytes: originFetchBytes})
+			batches, err = scan.FetchBatches(ctx, t, t.At(at.partition, offset, originFetchBytes))
 			return err
 		})
 		if err != nil && !isPermanent(err) { // Each further job of this partition would wait for the whole timeout again.

@@ -3,11 +3,12 @@ package scan
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -37,32 +38,36 @@ type batch struct {
 func (b *batch) base() int64 { return int64(b.BaseOffset) }
 func (b *batch) end() int64  { return int64(b.End()) }
 
-var errNoBatches = errors.New("its leader returns no records there at present")
+// fetchAll fetches with read_committed, which reveals the outcomes of transactions. The fetches that find nothing below
+// the last stable offset are repeated with read_uncommitted, and returned.
+func fetchAll(ctx context.Context, l Leaders, wait time.Duration, list ...*leaders.Fetch) (unstable []*leaders.Fetch) {
+	l.Fetch(ctx, true, wait, list...)
+	unstable = slices.DeleteFunc(slices.Clone(list), func(f *leaders.Fetch) bool { return f.Err != nil || len(f.Got.RecordBatches) > 0 })
+	l.Fetch(ctx, false, wait, unstable...)
+	return unstable
+}
 
-// fetchBatches fetches batches from a partition and determines their transaction outcomes. On success it returns at
-// least one batch that ends after f.From.
-func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
-	f.Committed = true
-	got, err := l.Fetch(ctx, f)
-	// Nothing is left below the last stable offset, so retry with read_uncommitted.
-	if err == nil && len(got.RecordBatches) == 0 {
-		f.Committed = false
-		got, err = l.Fetch(ctx, f)
+// batchesOf returns the batches that fetchAll has received for f, with their transaction outcomes. On success it
+// returns at least one batch that ends after f.From.
+func batchesOf(f *leaders.Fetch, unstable []*leaders.Fetch) ([]batch, error) {
+	if f.Err != nil {
+		return nil, f.Err
 	}
-	if err != nil {
-		return nil, err
-	}
-	batches, err := splitBatches(got.RecordBatches)
+	batches, err := splitBatches(f.Got.RecordBatches)
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.end() <= f.From })
 	if len(batches) == 0 { // Corruption is reported only if no good batch precedes it. Otherwise the next fetch reports it.
-		return nil, cmp.Or(err, errNoBatches)
+		return nil, cmp.Or(err, leaders.ErrNotSent)
 	}
-	if f.Committed {
-		setStableOutcomes(batches, got.AbortedTransactions)
+	if slices.Contains(unstable, f) {
+		setUnstableOutcomes(batches, &f.Got)
 	} else {
-		setUnstableOutcomes(batches, got)
+		setStableOutcomes(batches, f.Got.AbortedTransactions)
 	}
 	return batches, nil
+}
+
+func fetchBatches(ctx context.Context, l Leaders, f *leaders.Fetch) ([]batch, error) {
+	return batchesOf(f, fetchAll(ctx, l, leaders.DownloadWait, f))
 }
 
 // Batch is a complete record batch with a verified checksum, and its transaction outcome.
@@ -74,7 +79,7 @@ type Batch struct {
 
 // FetchBatches fetches batches for callers that need complete, unclipped records. On success it returns at least
 // one batch that ends after f.From.
-func FetchBatches(ctx context.Context, l Leaders, f Fetch) (list []Batch, _ error) {
+func FetchBatches(ctx context.Context, l Leaders, f *leaders.Fetch) (list []Batch, _ error) {
 	batches, err := fetchBatches(ctx, l, f)
 	for _, b := range batches {
 		list = append(list, Batch{b.Header, b.bytes, b.outcome})

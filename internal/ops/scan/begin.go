@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"holdfast/internal/ops/leaders"
 )
 
 // Start selects the offsets that a scan covers. The scan ends at the end offsets that the partitions have when it
@@ -24,18 +26,11 @@ type PartitionError struct {
 // unknown offsets, so that the scan never appears complete.
 func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, problems []PartitionError) {
 	partitions := s.Partitions
-	first := int64(timeStart)
+	first := int64(leaders.Start)
 	if !s.Time.IsZero() {
 		first = max(0, s.Time.UnixMilli())
 	}
-	starts := l.List(ctx, partitions, first)
-	var answering []int32
-	for _, p := range partitions {
-		if starts[p].Err == nil {
-			answering = append(answering, p)
-		}
-	}
-	ends := l.List(ctx, answering, timeEnd)
+	starts, ends := l.List(ctx, partitions, first), l.List(ctx, partitions, leaders.End)
 	for _, p := range partitions {
 		if err := cmp.Or(starts[p].Err, ends[p].Err); err != nil {
 			c, problems = append(c, Span{p, unknown, unknown}), append(problems, PartitionError{p, err})
@@ -70,9 +65,9 @@ func Follow(ctx context.Context, l Leaders, e Ends, seen Cursor) (t Tail) {
 	for _, s := range seen {
 		before[s.Partition] = s.To
 	}
-	last := int64(timeEnd)
+	last := int64(leaders.End)
 	if e.Stable {
-		last = timeStable
+		last = leaders.Stable
 	}
 	ends := l.List(ctx, e.Partitions, last)
 	for _, p := range e.Partitions {

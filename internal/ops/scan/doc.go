@@ -4,7 +4,7 @@
 // A scan runs in rounds. Each round takes a Cursor and returns a Cursor for the offsets that remain, so no state is
 // kept between rounds. A caller stops a scan by not running another round, and any broker can continue the scan.
 //
-// The package fetches and decompresses batches itself. The franz-go consumer would decompress a whole fetch
+// The package decompresses batches itself. The franz-go consumer would decompress a whole fetch
 // response at once, with no size limit, and cannot identify aborted records without dropping them.
 //
 // # Invariants
@@ -14,8 +14,9 @@
 //     Page.Deleted or in Page.Unsearched.
 //   - A record is reported as committed or aborted only if its leader said so or its transaction marker was read.
 //   - No byte of a batch with a wrong checksum is returned.
-//   - For any input, a round holds at most one fetch response, one decompressed batch of up to UnpackedMax bytes,
-//     one decoded value within DecodeLimits, and clipped copies of its matches.
+//   - For any input, a round holds at most roundBytes of fetched batches and the first batch of each response, one
+//     decompressed batch of up to UnpackedMax bytes, one decoded value within DecodeLimits, and clipped copies of
+//     its matches.
 //   - For any input and any registry behaviour, decoding delays a step by at most decodeTimeout plus the time for
 //     one more value.
 package scan

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/leaders"
 )
 
 // fetchBytes is the fetch size for reading a whole span.
@@ -19,9 +20,9 @@ const fetchBytes = 4 << 20
 func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, _ error) {
 	var u unpacker
 	for s.From < s.To {
-		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: s.From, Bytes: fetchBytes})
+		batches, err := fetchBatches(ctx, l, l.At(s.Partition, s.From, fetchBytes))
 		if errors.Is(err, kerr.OffsetOutOfRange) {
-			if start := l.List(ctx, []int32{s.Partition}, timeStart)[s.Partition]; start.Err == nil && start.Offset > s.From {
+			if start := l.List(ctx, []int32{s.Partition}, leaders.Start)[s.Partition]; start.Err == nil && start.Offset > s.From {
 				s.From, err = start.Offset, nil
 			}
 		}
@@ -83,7 +84,7 @@ func SampleKeys(ctx context.Context, l Leaders, partitions []int32, take func(pa
 func (u *unpacker) sample(ctx context.Context, l Leaders, s Span, take func(int32, []byte)) error {
 	keys := 0
 	for fetches := 0; fetches < sampleFetches && keys == 0 && s.From < s.To; fetches++ {
-		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: s.From, Bytes: sampleBytes})
+		batches, err := fetchBatches(ctx, l, l.At(s.Partition, s.From, sampleBytes))
 		if err != nil {
 			return err
 		}

@@ -1,9 +1,10 @@
 package scan
 
-import "context"
+import (
+	"context"
 
-// timeLocalStart selects the first offset on the leader's disk.
-const timeLocalStart = -4
+	"holdfast/internal/ops/leaders"
+)
 
 // Evicted counts the offsets of a cursor that the leaders must download from the store of a tiered topic. Partitions
 // whose leaders do not answer are not counted.
@@ -14,7 +15,7 @@ func Evicted(ctx context.Context, l Leaders, c Cursor) (offsets int64) {
 			partitions = append(partitions, s.Partition)
 		}
 	}
-	local := l.List(ctx, partitions, timeLocalStart)
+	local := l.List(ctx, partitions, leaders.LocalStart)
 	for _, s := range c {
 		if start, known := local[s.Partition]; known && start.Err == nil {
 			offsets += max(0, min(s.To, start.Offset)-s.From)

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops/leaders"
 )
 
 // MarkerQuery selects a transaction marker of a producer id and epoch in a partition. Since is the time after which
@@ -18,8 +22,8 @@ type MarkerQuery struct {
 // FindMarker reads the partition until it finds the marker that s selects. It reads the records since s.Since first.
 // It then reads the older records too, because the clock that stamped the marker may have been behind.
 func FindMarker(ctx context.Context, l Leaders, s MarkerQuery) (marker Batch, found bool, err error) {
-	list := func(time int64) ListedOffset { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
-	start, recent, end := list(timeStart), list(s.Since.UnixMilli()), list(timeEnd)
+	list := func(time int64) kadm.ListedOffset { return l.List(ctx, []int32{s.Partition}, time)[s.Partition] }
+	start, recent, end := list(leaders.Start), list(s.Since.UnixMilli()), list(leaders.End)
 	if err := cmp.Or(start.Err, recent.Err, end.Err); err != nil {
 		return marker, false, err
 	}
@@ -33,7 +37,7 @@ func FindMarker(ctx context.Context, l Leaders, s MarkerQuery) (marker Batch, fo
 // search reads the offsets [from, to) until it finds the marker.
 func (s MarkerQuery) search(ctx context.Context, l Leaders, from, to int64) (marker Batch, found bool, _ error) {
 	for at := from; at < to; {
-		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: at, Bytes: fetchBytes})
+		batches, err := fetchBatches(ctx, l, l.At(s.Partition, at, fetchBytes))
 		if err != nil {
 			return marker, false, err
 		}

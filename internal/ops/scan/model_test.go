@@ -2,6 +2,7 @@ package scan
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -9,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -35,12 +38,15 @@ type modelLog struct {
 	open       map[int64][]*written // records of open transactions, by producer id
 	aborted    []abortedSpan
 	down       error
+	isEvicted  bool // isEvicted makes the leader send no records.
 }
 
 // model is a fake topic.
 type model struct {
 	logs    []*modelLog
-	fetches int
+	fetches int // fetches counts the round trips, each of which takes the time `delay`.
+	delay   time.Duration
+	asked   int // asked is the most bytes that one round trip has asked for.
 	// most caps Fetch.Bytes, so that even small logs take many fetches.
 	most int
 }
@@ -109,25 +115,49 @@ func (l *modelLog) stable() int64 {
 	return stable
 }
 
-func (m *model) List(_ context.Context, partitions []int32, at int64) map[int32]ListedOffset {
-	found := map[int32]ListedOffset{}
+func (m *model) List(_ context.Context, partitions []int32, at int64) map[int32]kadm.ListedOffset {
+	found := map[int32]kadm.ListedOffset{}
 	for _, p := range partitions {
 		l := m.logs[p]
-		offset, ok := map[int64]int64{timeStart: l.start, timeEnd: l.end, timeStable: l.stable()}[at]
+		offset, ok := map[int64]int64{leaders.Start: l.start, leaders.End: l.end, leaders.Stable: l.stable()}[at]
 		if !ok {
 			offset = -1
 			if i := slices.IndexFunc(l.records, func(w *written) bool { return w.time >= at }); i >= 0 {
 				offset = l.records[i].offset
 			}
 		}
-		found[p] = ListedOffset{offset, l.down}
+		found[p] = kadm.ListedOffset{Offset: offset, Err: l.down}
 	}
 	return found
 }
 
-func (m *model) Fetch(_ context.Context, f Fetch) (*kmsg.FetchResponseTopicPartition, error) {
+func (m *model) At(partition int32, from int64, bytes int32) *leaders.Fetch {
+	return &leaders.Fetch{Partition: leaders.Partition{Number: partition}, From: from, Bytes: bytes}
+}
+
+// Fetch answers as a single leader does, whose first batch alone may be larger than was asked for.
+func (m *model) Fetch(_ context.Context, committed bool, wait time.Duration, list ...*leaders.Fetch) {
+	if len(list) == 0 {
+		return
+	}
 	m.fetches++
-	l := m.logs[f.Partition]
+	isFirst, asked := true, 0
+	for _, f := range list {
+		got, err := m.read(f, committed, isFirst)
+		if f.Err = err; err == nil {
+			f.Got, isFirst = *got, isFirst && len(got.RecordBatches) == 0
+		}
+		asked += int(f.Bytes)
+	}
+	m.asked = max(m.asked, asked)
+	if slices.ContainsFunc(list, func(f *leaders.Fetch) bool { return !errors.Is(f.Err, leaders.ErrNotSent) }) {
+		wait = 0
+	}
+	<-time.After(m.delay + wait)
+}
+
+func (m *model) read(f *leaders.Fetch, committed, isFirst bool) (*kmsg.FetchResponseTopicPartition, error) {
+	l := m.logs[f.Number]
 	if l.down != nil {
 		return nil, l.down
 	}
@@ -144,8 +174,11 @@ func (m *model) Fetch(_ context.Context, f Fetch) (*kmsg.FetchResponseTopicParti
 		if int64(h.End()) <= f.From {
 			continue
 		}
-		if f.Committed && int64(h.BaseOffset) >= l.stable() {
+		if committed && int64(h.BaseOffset) >= l.stable() {
 			break
+		}
+		if l.isEvicted || !isFirst && len(got.RecordBatches) == 0 && len(whole) > min(int(f.Bytes), m.most) {
+			return nil, leaders.ErrNotSent
 		}
 		if room := min(int(f.Bytes), m.most) - len(got.RecordBatches); len(got.RecordBatches) > 0 && len(whole) > room {
 			got.RecordBatches = append(got.RecordBatches, whole[:max(0, room)]...)
@@ -154,7 +187,7 @@ func (m *model) Fetch(_ context.Context, f Fetch) (*kmsg.FetchResponseTopicParti
 		got.RecordBatches, last = append(got.RecordBatches, whole...), int64(h.End())
 	}
 	for _, a := range l.aborted {
-		if f.Committed && a.last >= f.From && a.first < last {
+		if committed && a.last >= f.From && a.first < last {
 			got.AbortedTransactions = append(got.AbortedTransactions,
 				kmsg.FetchResponseTopicPartitionAbortedTransaction{ProducerID: a.producer, FirstOffset: a.first})
 		}

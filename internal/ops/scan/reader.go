@@ -3,11 +3,13 @@ package scan
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/record"
 )
 
@@ -28,7 +30,11 @@ type reader struct {
 	hasRead bool
 	// window is how many offsets before the end of the unread range the next fetch of a backward scan starts.
 	window int64
-	err    error
+	// matchesMax limits `found`, and fetchBytes is the size of the next fetch. Both grow if they prove too small.
+	matchesMax int
+	fetchBytes int32
+	isUnmerged bool // isUnmerged is true if the partition belongs in Page.Unmerged.
+	err        error
 }
 
 // remaining returns the offsets that a later round must read, including matches that were found but not returned.
@@ -44,13 +50,35 @@ func (r *reader) remaining() Span {
 	return s
 }
 
-// step makes one fetch from the partition and searches the batches received.
-func (r *reader) step(ctx context.Context) error {
+// needsFetch reports whether the partition's next match is unknown, and may exist.
+func (r *reader) needsFetch() bool { return len(r.found) == 0 && r.err == nil && !r.unread.isEmpty() }
+
+// rank orders the partitions by how early in the result their next match could come.
+func (r *reader) rank() int64 {
+	at := r.reached
+	if len(r.found) > 0 {
+		at = r.found[0].Time
+	}
+	switch {
+	case !r.hasRead:
+		return math.MinInt64
+	case r.Backward:
+		return -max(at, -1)
+	}
+	return max(at, -1)
+}
+
+func (r *reader) nextFetch() *leaders.Fetch {
 	from := r.unread.From
 	if r.Backward {
 		from = max(from, r.unread.To-r.window)
 	}
-	batches, err := fetchBatches(ctx, r.leaders, Fetch{Partition: r.unread.Partition, From: from, Bytes: r.fetchBytes})
+	return r.leaders.At(r.unread.Partition, from, r.fetchBytes)
+}
+
+// step searches the batches that fetchAll has received for f.
+func (r *reader) step(ctx context.Context, f *leaders.Fetch, unstable []*leaders.Fetch) error {
+	batches, err := batchesOf(f, unstable)
 	if errors.Is(err, kerr.OffsetOutOfRange) {
 		return r.skipDeleted(ctx, err)
 	}
@@ -60,7 +88,7 @@ func (r *reader) step(ctx context.Context) error {
 	end := batches[len(batches)-1].end()
 	batches = slices.DeleteFunc(batches, func(b batch) bool { return b.base() >= r.unread.To })
 	if r.Backward {
-		if !r.fitWindow(batches, from, end) {
+		if !r.fitWindow(batches, f.From, end) {
 			return nil
 		}
 		slices.Reverse(batches)
@@ -73,12 +101,12 @@ func (r *reader) step(ctx context.Context) error {
 	defer pass.end()
 	for i := range batches {
 		r.scanBatch(&u, pass, &batches[i])
-		if len(r.found) == r.perPartition || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
+		if len(r.found) == r.matchesMax || u.work >= stepWork || r.scanner.clock.Since(began) >= stepTime {
 			return nil
 		}
 	}
 	if r.Backward { // Advance over the whole fetched range, because compaction may have left offsets without a batch.
-		r.unread.To = min(r.unread.To, from)
+		r.unread.To = min(r.unread.To, f.From)
 	} else {
 		r.unread.From = min(r.unread.To, end)
 	}
@@ -107,7 +135,7 @@ func (r *reader) fitWindow(batches []batch, from, end int64) bool {
 // `cause`.
 func (r *reader) skipDeleted(ctx context.Context, cause error) error {
 	p := r.unread.Partition
-	start := r.leaders.List(ctx, []int32{p}, timeStart)[p]
+	start := r.leaders.List(ctx, []int32{p}, leaders.Start)[p]
 	if start.Err != nil || start.Offset <= r.unread.From {
 		return cause
 	}
@@ -120,7 +148,7 @@ func (r *reader) skipDeleted(ctx context.Context, cause error) error {
 // scanBatch collects a batch's matches, up to the partition's limit, and removes the searched offsets from the
 // unread range.
 func (r *reader) scanBatch(u *unpacker, d *decodePass, b *batch) {
-	room := r.perPartition - len(r.found)
+	room := r.matchesMax - len(r.found)
 	matches := r.matches(u, d, b, room)
 	r.found = append(r.found, matches...)
 	from, to := b.base(), b.end()

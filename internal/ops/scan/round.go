@@ -1,14 +1,17 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/platform/clock"
 )
 
@@ -17,8 +20,8 @@ const (
 	roundsMax = 8
 	// foundMax is roughly how many matches a round buffers while it merges the partitions by timestamp.
 	foundMax = 1000
-	// roundBytes is divided among a round's partitions to give the fetch size, which is kept between fetchBytesMin
-	// and fetchBytesMax.
+	// roundBytes limits what a round fetches at once. It is divided among the partitions to give their first fetch size,
+	// which is kept between fetchBytesMin and fetchBytesMax.
 	roundBytes, fetchBytesMin, fetchBytesMax = 8 << 20, 16 << 10, 1 << 20
 )
 
@@ -62,13 +65,15 @@ type Query struct {
 	Time time.Duration
 }
 
-// Page is the result of one scan round. Its entries are merged by timestamp across the partitions, as far as the
-// round has read them.
+// Page is the result of one scan round. Its entries are merged by timestamp across the partitions.
 type Page struct {
 	Entries []Entry
 	Left    Cursor // Left is the cursor for the next round. It is empty if the scan is complete.
 	// Errors lists the partitions that could not be read. They remain in Left.
 	Errors []PartitionError
+	// Unmerged lists the partitions that may have matches which belong before the last entry, because Query.Time passed
+	// before they were read far enough. They remain in Left.
+	Unmerged []int32
 	// Deleted counts the offsets that were deleted before the scan reached them.
 	Deleted int64
 	// Unsearched is the first record that may match but could not be decoded with its schema id, or nil if there
@@ -81,13 +86,13 @@ type Page struct {
 // round is the state of one running scan round.
 type round struct {
 	Query
-	scanner      *Scanner
-	leaders      Leaders
-	readers      []*reader
-	page         Page
-	perPartition int // perPartition limits the matches buffered for one partition.
-	fetchBytes   int32
-	markers      bool // markers makes the round return transaction markers as entries.
+	scanner  *Scanner
+	leaders  Leaders
+	readers  []*reader
+	page     Page
+	began    time.Time
+	hasMoved bool // hasMoved is true once the round has advanced the cursor.
+	markers  bool // markers makes the round return transaction markers as entries.
 }
 
 // ErrOffsetsUnknown is the error for a partition whose offsets Begin could not fetch.
@@ -105,7 +110,7 @@ var ErrNoRecord = errors.New("no record")
 // One returns the entry at one offset of a partition. If there is none, the error wraps ErrNoRecord and says why.
 func (s *Scanner) One(ctx context.Context, l Leaders, at Position, clip Clip, d Decoders) (Entry, error) {
 	partition, offset := at.Partition, at.Offset
-	end := l.List(ctx, []int32{partition}, timeEnd)[partition]
+	end := l.List(ctx, []int32{partition}, leaders.End)[partition]
 	if end.Err != nil {
 		return Entry{}, fmt.Errorf("partition %d: %w", partition, end.Err)
 	}
@@ -133,22 +138,16 @@ func (r *round) run(ctx context.Context) (Page, error) {
 	}
 	defer r.scanner.rounds.release()
 	r.prepare()
-	began, hasMoved := r.scanner.clock.Now(), false
 	for len(r.page.Entries) < r.Limit {
-		isLate := hasMoved && r.scanner.clock.Since(began) >= r.Time
-		next := r.nextReader(isLate)
+		next := r.nextReader(r.timeLeft(r.began) <= 0)
 		if next == nil {
 			break
 		}
 		if len(next.found) > 0 {
-			r.page.Entries, next.found = append(r.page.Entries, next.found[0]), next.found[1:]
-			continue
-		}
-		before := next.unread
-		if err := r.advance(ctx, next); err != nil {
+			r.take(next)
+		} else if err := r.advance(ctx); err != nil {
 			return Page{}, err
 		}
-		hasMoved = hasMoved || next.unread != before
 	}
 	pass := r.beginDecodePass(ctx)
 	defer pass.end()
@@ -156,19 +155,24 @@ func (r *round) run(ctx context.Context) (Page, error) {
 	return r.finish(), nil
 }
 
-func (r *round) prepare() {
-	n := max(1, len(r.Cursor))
-	r.perPartition = min(r.Limit, max(1, foundMax/n))
-	r.fetchBytes = int32(min(max(roundBytes/n, fetchBytesMin), fetchBytesMax))
-	if r.markers {
-		r.fetchBytes = fetchBytesMax // Fetch more, because a later marker may reveal the record's transaction outcome.
+// timeLeft returns what remains of Query.Time, counted from `since`. That limit applies only once the cursor has advanced.
+func (r *round) timeLeft(since time.Time) time.Duration {
+	if !r.hasMoved {
+		return math.MaxInt64
 	}
-	window := int64(r.perPartition)
+	return r.Time - r.scanner.clock.Since(since)
+}
+
+func (r *round) prepare() {
+	r.began = r.scanner.clock.Now()
+	n := max(1, len(r.Cursor))
+	matches, bytes := min(r.Limit, max(1, foundMax/n)), min(max(roundBytes/n, fetchBytesMin), fetchBytesMax)
+	window := matches
 	if r.Filter.IsSet() {
-		window = int64(r.fetchBytes) / 1024
+		window = bytes / 1024
 	}
 	for _, s := range r.Cursor {
-		next := &reader{round: r, unread: s, window: window}
+		next := &reader{round: r, unread: s, window: int64(window), matchesMax: matches, fetchBytes: int32(bytes)}
 		if s.isUnknown() {
 			next.err = ErrOffsetsUnknown
 		}
@@ -179,49 +183,57 @@ func (r *round) prepare() {
 // nextReader returns the partition whose next match could come first in timestamp order, or nil if no partition has
 // work left. If `onlyFound` is true, it considers only partitions with buffered matches.
 func (r *round) nextReader(onlyFound bool) (best *reader) {
-	var bestRank int64
 	for _, p := range r.readers {
-		at := p.reached
-		if len(p.found) > 0 {
-			at = p.found[0].Time
-		} else if onlyFound || p.err != nil || p.unread.isEmpty() {
-			continue
-		}
-		rank := max(at, -1)
-		switch {
-		case !p.hasRead:
-			rank = math.MinInt64
-		case r.Backward:
-			rank = -rank
-		}
-		if best == nil || rank < bestRank {
-			best, bestRank = p, rank
+		if (len(p.found) > 0 || !onlyFound && p.needsFetch()) && (best == nil || p.rank() < best.rank()) {
+			best = p
 		}
 	}
 	return best
 }
 
-// advance runs one step of a partition's reader. Only an authorization failure is returned; other errors are kept
-// in the reader.
-func (r *round) advance(ctx context.Context, p *reader) error {
-	isFirst := !p.hasRead
-	p.err = p.step(ctx)
-	if errors.Is(p.err, kerr.TopicAuthorizationFailed) {
-		return p.err
+// take moves a partition's next match to the page. The partition may then fetch and buffer more, so that a busy
+// partition among many idle ones fills the page with few fetches.
+func (r *round) take(next *reader) {
+	for _, p := range r.readers {
+		p.isUnmerged = p.isUnmerged || p.needsFetch() && p.rank() < next.rank()
 	}
-	// Too many matches are buffered. Keep only the first match's timestamp, which is enough for ordering, and read
-	// the matches again later.
-	if isFirst && len(p.found) > 0 && r.buffered() > foundMax {
-		p.unread, p.reached, p.found = p.remaining(), p.found[0].Time, nil
-	}
-	return nil
+	r.page.Entries, next.found = append(r.page.Entries, next.found[0]), next.found[1:]
+	next.matchesMax, next.fetchBytes = min(next.matchesMax+1, r.Limit), min(next.fetchBytes+fetchBytesMin, fetchBytesMax)
 }
 
-func (r *round) buffered() (n int) {
-	for _, p := range r.readers {
-		n += len(p.found)
+// advance fetches from the partitions whose next match is unknown, as many at once as roundBytes allows, and searches the
+// batches. Only an authorization failure is returned; other errors are kept in the readers.
+func (r *round) advance(ctx context.Context) error {
+	due := slices.DeleteFunc(slices.Clone(r.readers), func(p *reader) bool { return !p.needsFetch() })
+	slices.SortStableFunc(due, func(x, y *reader) int { return cmp.Compare(x.rank(), y.rank()) })
+	var list []*leaders.Fetch
+	room := int32(roundBytes)
+	for _, p := range due {
+		if room -= p.fetchBytes; room < 0 {
+			break
+		}
+		list = append(list, p.nextFetch())
 	}
-	return n
+	wait := min(r.timeLeft(r.began), leaders.DownloadWait)
+	unstable := fetchAll(ctx, r.leaders, wait, list...)
+	var unsent []*reader
+	// The search gets its own time, or a slow network would make the round discard most of what it has fetched.
+	for i, received := 0, r.scanner.clock.Now(); i < len(list) && r.timeLeft(received) > 0; i++ {
+		p, before := due[i], due[i].unread
+		switch p.err = p.step(ctx, list[i], unstable); {
+		case errors.Is(p.err, kerr.TopicAuthorizationFailed):
+			return p.err
+		case errors.Is(p.err, leaders.ErrNotSent):
+			unsent = append(unsent, p)
+		}
+		r.hasMoved = r.hasMoved || p.unread != before
+	}
+	if len(unsent) < len(list) || r.timeLeft(r.began) <= 0 { // They may only have lacked room in the response, or time.
+		for _, p := range unsent {
+			p.err, p.fetchBytes = nil, min(4*p.fetchBytes, fetchBytesMax)
+		}
+	}
+	return nil
 }
 
 func (r *round) finish() Page {
@@ -231,6 +243,9 @@ func (r *round) finish() Page {
 		}
 		if p.err != nil {
 			r.page.Errors = append(r.page.Errors, PartitionError{p.unread.Partition, p.err})
+		}
+		if p.isUnmerged {
+			r.page.Unmerged = append(r.page.Unmerged, p.unread.Partition)
 		}
 	}
 	r.page.Stuck = len(r.page.Left) > 0 && len(r.page.Errors) == len(r.page.Left)

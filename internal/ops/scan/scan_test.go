@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/ops/leaders"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/record"
 )
@@ -43,7 +44,7 @@ func TestRun_APartitionThatIsDownStaysInTheCursor(t *testing.T) {
 	for p, l := range m.logs {
 		l.add(t, record.Options{}, 0, 0, fmt.Sprint(p))
 	}
-	m.logs[0].down = errNoLeader
+	m.logs[0].down = leaders.ErrNoLeader
 	q := query(t, m)
 	m.logs[0].down, m.logs[1].down = nil, kerr.NotLeaderForPartition
 	page := run(t, m, q)
@@ -251,7 +252,7 @@ func TestFollow_MissesNothingWhileALeaderIsAway(t *testing.T) {
 	one := Ends{Partitions: []int32{0}, Stable: true}
 	look(one, "[] 0")
 	l.add(t, record.Options{}, 0, 0, "new")
-	l.down = errNoLeader
+	l.down = leaders.ErrNoLeader
 	look(one, "[] 1")
 	l.down = nil
 	l.add(t, record.Options{}, 7, 0, "open")

@@ -113,7 +113,7 @@ func TestTiering_LookUpsAndCommandsWaitForASlowStore(t *testing.T) {
 				t.Errorf("timestamp %d is at %+v, want offset %d", ts, got, want)
 			}
 		}
-		if got, err := scan.FetchBatches(t.Context(), topic, scan.Fetch{From: 1, Bytes: 1 << 20}); err != nil || len(got) != 3 {
+		if got, err := scan.FetchBatches(t.Context(), topic, topic.At(0, 1, 1<<20)); err != nil || len(got) != 3 {
 			t.Errorf("a search gets %d batches, and %v", len(got), err)
 		}
 		<-time.After(time.Minute)
@@ -135,7 +135,7 @@ func TestTiering_ReadersStopAtAFailingStoreAndAtDamage(t *testing.T) {
 		topic := scanTopic(v, "orders")
 		wantError := func(from int64, want error) {
 			t.Helper()
-			if _, err := topic.Fetch(t.Context(), scan.Fetch{From: from, Bytes: 1 << 20}); !errors.Is(err, want) {
+			if _, err := scan.FetchBatches(t.Context(), topic, topic.At(0, from, 1<<20)); !errors.Is(err, want) {
 				t.Fatalf("a fetch at offset %d gets %v, want %v", from, err, want)
 			}
 		}
