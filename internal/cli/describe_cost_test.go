@@ -97,3 +97,13 @@ func TestGroupDescribe_GroupsOfAPartitionShareAFetch(t *testing.T) {
 	code.Store(int32(kerr.KafkaStorageError.Code))
 	hf(t, "", "group", "describe", "g*", "-b", addr).want(t, 11, "warning: BEHIND of 50 of 50 groups is unknown")
 }
+
+func TestTopicList_SaysWhySizesAreUnknown(t *testing.T) {
+	t.Parallel()
+	c, addr := fake(t, "a")
+	c.ControlKey(kmsg.DescribeLogDirs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		return nil, nil, true
+	})
+	hf(t, "", "topic", "list", "-O", "wide", "-b", addr).want(t, 0, "warning: some sizes are unknown: no answer in time")
+}

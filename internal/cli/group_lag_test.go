@@ -30,8 +30,10 @@ func TestGroupList_ALagWithoutAnEndIsUnknown(t *testing.T) {
 					Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: kerr.UnknownServerError.Code}}}}
 				return answer, nil, true
 			})
-			if r := hf(t, "", "group", "list", "-b", addr).want(t, 0); !regexp.MustCompile(`(?m)^g +Empty +\?$`).MatchString(r.out) {
-				t.Errorf("%s", r.out)
+			why := map[string]string{"silence": "does not answer in time", "error": "UNKNOWN_SERVER_ERROR"}[fault]
+			listed := hf(t, "", "group", "list", "-b", addr).want(t, 0, "the lag of g is unknown: partition t-0: ", why)
+			if !regexp.MustCompile(`(?m)^g +Empty +\?$`).MatchString(listed.out) {
+				t.Errorf("%s", listed.out)
 			}
 			if fault == "silence" {
 				return // the other commands would hit the same long timeout

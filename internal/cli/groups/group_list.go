@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -68,6 +69,7 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v",
 			missing.Broker.NodeID, missing.Err)
 	}
+	a.explainUnknownLags(found)
 	list := []listedGroup{}
 	var rows []any
 	for _, g := range found {
@@ -102,6 +104,20 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		return err
 	}
 	return command.Exit(command.ExitUnknown)
+}
+
+// explainUnknownLags prints one line for each reason why a lag is shown as "?".
+func (a *app) explainUnknownLags(list []lag.Group) {
+	names := map[string][]string{}
+	for _, g := range list {
+		if lagCell(g) == command.Offset(lag.Unknown) {
+			why := g.WhyLagIsUnknown()
+			names[why] = append(names[why], display.Clean(g.Group))
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(names)) {
+		a.Talk("the lag of %s is unknown: %s", display.SomeNames(names[why]), display.Clean(why))
+	}
 }
 
 // lagCell formats a group's lag for the table, and marks a lag that is only an upper or a lower bound.

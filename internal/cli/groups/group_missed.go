@@ -235,7 +235,11 @@ func (a *app) warnOfPastRetention(ctx context.Context, steps []plan.Step) {
 			display.Put(back, step.Topic, step.Partition, step.To)
 		}
 	}
-	if due := a.source(describeMax).PastRetention(ctx, back); len(due) > 0 {
+	due, err := a.source(describeMax).PastRetention(ctx, back)
+	if err != nil {
+		a.Talk("warning: it is unknown whether the first records to be read are due for deletion: %v", err)
+	}
+	if len(due) > 0 {
 		a.Talk("warning: the first records to be read in %s are due for deletion, and may go before the group comes to them; "+
 			"to be sure, raise the topic's retention first", partitionsText(due))
 	}

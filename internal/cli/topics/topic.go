@@ -357,7 +357,9 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		list = append(list, t)
 	}
 	if a.Format != command.FormatText {
-		addListedSizes(ctx, adm, list, details)
+		for _, line := range addListedSizes(ctx, adm, list, details) {
+			a.Talk("warning: %s", line)
+		}
 		addListedTraffic(ops.TryLoad(ctx, a.Conn), list, details)
 		addListedTiers(ops.TieredTopics(ctx, a.Conn), list)
 	}

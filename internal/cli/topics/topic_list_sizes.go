@@ -13,8 +13,8 @@ import (
 )
 
 // addListedSizes sets the sizes of the listed topics. A size stays nil unless all its parts were reported, because
-// a partial sum would look like a small topic.
-func addListedSizes(ctx context.Context, adm *kadm.Client, list []listedTopic, details kadm.TopicDetails) {
+// a partial sum would look like a small topic. The result says why.
+func addListedSizes(ctx context.Context, adm *kadm.Client, list []listedTopic, details kadm.TopicDetails) (unknown missingInfo) {
 	set, partitions := kadm.TopicsSet{}, 0
 	for _, t := range list {
 		if t.Partitions > 0 {
@@ -23,17 +23,18 @@ func addListedSizes(ctx context.Context, adm *kadm.Client, list []listedTopic, d
 		}
 	}
 	if partitions == 0 {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, scaledTimeout(ops.DoorAnswerMax, partitions))
 	defer cancel()
-	// The error is ignored: a broker may be down, or the user may lack the permission to describe the cluster.
-	dirs, _ := adm.DescribeAllLogDirs(ctx, set)
+	dirs, err := adm.DescribeAllLogDirs(ctx, set)
+	unknown.add("some sizes", err)
 	for i := range list {
 		if t := &list[i]; t.Partitions > 0 {
 			t.OneCopyBytes, t.Bytes = topicSizes(details[t.Topic], dirs)
 		}
 	}
+	return unknown
 }
 
 // topicSizes returns the total size of the largest replica of each partition, and the total size of all replicas.

@@ -24,6 +24,7 @@ var listClip = scan.Clip{Key: 512, Value: 4 << 10, Header: 256, Headers: 16}
 type Timing struct {
 	First        time.Duration // First limits the search round that runs before the page is sent.
 	Round        time.Duration // Round limits each later round, whose results are streamed.
+	Unfiltered   time.Duration // Unfiltered replaces both if it is longer and every record matches, so that the page is in order.
 	Stream       time.Duration // Stream limits all streamed rounds together. The user must then continue the search.
 	PollInterval time.Duration // PollInterval is the pause between two polls of a live tail.
 	TailMax      time.Duration // TailMax limits the total duration of a live tail.
@@ -31,8 +32,8 @@ type Timing struct {
 	ExportBytes  int           // ExportBytes is the size at which that search ends early.
 }
 
-var defaultTiming = Timing{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Stream: 2 * time.Minute,
-	PollInterval: time.Second, TailMax: time.Hour, Export: 8 * time.Second, ExportBytes: 16 << 20}
+var defaultTiming = Timing{First: 120 * time.Millisecond, Round: 300 * time.Millisecond, Unfiltered: 3 * time.Second,
+	Stream: 2 * time.Minute, PollInterval: time.Second, TailMax: time.Hour, Export: 8 * time.Second, ExportBytes: 16 << 20}
 
 // roundTimeout is the hard limit for one streamed search round or tail poll, in case partition leaders do not
 // respond.
@@ -47,6 +48,8 @@ type progress struct {
 	Deleted      int64
 	Problems     []scan.PartitionError
 	Stuck        bool
+	// Unmerged lists the partitions whose remaining matches may belong before some on this page.
+	Unmerged []int32
 	// IsLater is true if this is not the first page of the search.
 	IsLater bool
 	unsearched
@@ -101,12 +104,18 @@ func (g *progress) resume(r *console.Request) (err error) {
 // advance runs one search round of at most the duration `limit`, updates the progress g, and returns the matching
 // rows.
 func (p *pages) advance(ctx context.Context, topic *scan.Topic, g *progress, limit time.Duration) ([]row, error) {
+	if !g.Search.IsFiltered() {
+		limit = max(limit, p.timing.Unfiltered)
+	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: g.Left, Backward: g.Search.backward, Filter: g.Search.filter,
 		Clip: listClip, Decoders: g.decoders, Limit: int(pageRecords - g.Shown), Time: limit})
 	if err != nil {
 		return nil, fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
 	g.Left, g.Problems, g.Stuck = page.Left, page.Errors, page.Stuck
+	if g.Unmerged = page.Unmerged; g.Shown > 0 && len(g.Search.start.Partitions) > 1 {
+		g.Unmerged = g.Left.Partitions() // Nothing was compared with the rows of earlier rounds.
+	}
 	g.Shown += int64(len(page.Entries))
 	g.Deleted += page.Deleted
 	g.update(page)
@@ -219,6 +228,9 @@ func (p *pages) stream(r *console.Request) error {
 		// Send the rows before the progress. If the stream breaks in between, the resumed search repeats rows
 		// instead of skipping them.
 		if err := out.Append("rows", "rows", rows); err != nil {
+			return err
+		}
+		if err := out.Replace("missing", "missing", g); err != nil {
 			return err
 		}
 		if err := out.Replace("progress", "progress", g); err != nil {

@@ -2,7 +2,6 @@ package recordpages
 
 import (
 	"bufio"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"html"
@@ -357,8 +356,10 @@ func TestALongSearch_ShowsProgress_Continues_AndNamesWhatIsDown(t *testing.T) {
 
 	page = f.page("/topics/long/records?key=nowhere&partition=0-5")
 	f.Stop(2)
+	parts := map[string]string{}
 	f.listen(page, func(e event) bool {
-		last = cmp.Or(e.HTML, last)
+		parts[e.ID] = e.HTML
+		last = parts["missing"] + parts["progress"]
 		return e.Do != "done"
 	})
 	if !strings.Contains(last, "cannot be read at present") || !strings.Contains(last, "Try to continue") {
@@ -372,6 +373,29 @@ func TestALongSearch_ShowsProgress_Continues_AndNamesWhatIsDown(t *testing.T) {
 	if !strings.Contains(last, "Search again") || strings.Contains(last, "No record matches") {
 		t.Errorf("without a broker the search ends with %s", last)
 	}
+}
+
+func TestTheFirstPage_HasTheNewestRecordsOrNamesWhatItLacks(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, WithTiming(Timing{Unfiltered: time.Hour, Stream: time.Hour}))
+	f := fixture{c, t, c.Browser()}
+	f.create("wide", 12)
+	f.produce(f.producer(), numbered("wide", 12, 600)...)
+	if keys := found(keyPattern, f.page("/topics/wide/records", "!may lack").Body); keys[0] != "k599" || keys[49] != "k550" {
+		t.Errorf("the page has %v", keys)
+	}
+	// A search has time for only one partition in each round.
+	f.page("/topics/wide/records?value=n", "may lack newer records of 11 partitions", "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")
+	parts := map[string]string{}
+	f.listen(f.page("/topics/wide/records?value=1", "!may lack"), func(e event) bool {
+		parts[e.ID] = e.HTML
+		return e.Do != "done"
+	})
+	if !strings.Contains(parts["missing"], "9, 10, 11") {
+		t.Errorf("a page that several rounds have filled says %q", parts["missing"])
+	}
+	f.Stop(2)
+	f.page("/topics/wide/records", "4 partitions cannot be read", "The others: ")
 }
 
 func TestRights_AreThoseOfTheUser(t *testing.T) {

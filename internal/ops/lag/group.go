@@ -3,6 +3,7 @@ package lag
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -354,6 +355,19 @@ func (g *Group) Unanswered() (lags, ages int) {
 		}
 	}
 	return lags, ages
+}
+
+// WhyLagIsUnknown returns the first reason why the group has no total lag. Call it only for such a group.
+func (g *Group) WhyLagIsUnknown() string {
+	switch i := slices.IndexFunc(g.Offsets, PartitionLag.hasFailed); {
+	case g.Err != nil:
+		return "the committed offsets or the members could not be fetched: " + explainTimeout(g.Err).Error()
+	case i >= 0:
+		return fmt.Sprintf("partition %s-%d: %s", g.Offsets[i].Topic, g.Offsets[i].Partition, g.Offsets[i].Error)
+	case g.HasUnstarted:
+		return "a partition has records, but no committed offset yet"
+	}
+	return "the assigned partitions are not known, as during a rebalance"
 }
 
 // HasUnreadable reports whether a lag could not be examined, because the user may not read the topic.

@@ -80,3 +80,11 @@ func TestFindAges_CanSkipEvictedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestPastRetention_SaysThatTheTimeRanOut(t *testing.T) {
+	_, s := fakeSource(t)
+	s.Timeout = 0
+	if _, err := s.PastRetention(t.Context(), map[string]map[int32]int64{"t": {0: 0}}); !errors.Is(err, errNoAnswer) {
+		t.Errorf("got %v", err)
+	}
+}

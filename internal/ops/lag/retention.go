@@ -15,8 +15,9 @@ import (
 
 // PastRetention returns the partitions in which the record at the given offset is already past the topic's
 // retention, so that the next retention pass may delete it. Partitions for which the brokers give no information
-// are left out. For retention.bytes, all records of a partition are assumed to have the same size.
-func (s Source) PastRetention(ctx context.Context, offsets map[string]map[int32]int64) (due []TopicPartition) {
+// are left out, and the error says if the time ran out. For retention.bytes, all records of a partition are assumed to
+// have the same size.
+func (s Source) PastRetention(ctx context.Context, offsets map[string]map[int32]int64) (due []TopicPartition, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	keys := []string{"cleanup.policy", "retention.ms", "retention.bytes"}
@@ -34,7 +35,7 @@ func (s Source) PastRetention(ctx context.Context, offsets map[string]map[int32]
 			}
 		}
 	}
-	return due
+	return due, explainTimeout(ctx.Err())
 }
 
 // keptFrom returns, for each partition of a topic, the first offset that is still within retention. A failed

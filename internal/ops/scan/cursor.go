@@ -32,6 +32,16 @@ func (c Cursor) Offsets() (n int64) {
 	return n
 }
 
+// Partitions returns the partitions that are known to have offsets left.
+func (c Cursor) Partitions() (list []int32) {
+	for _, s := range c {
+		if !s.isEmpty() {
+			list = append(list, s.Partition)
+		}
+	}
+	return list
+}
+
 // IsWhole reports whether the cursor has known offsets for all its partitions. If not, only a new scan can be
 // complete.
 func (c Cursor) IsWhole() bool { return !slices.ContainsFunc(c, Span.isUnknown) }

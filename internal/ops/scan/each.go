@@ -62,9 +62,9 @@ func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record))
 const samplePartitions, sampleKeys, sampleFetches, sampleBytes = 8, 16, 4, 64 << 10
 
 // SampleKeys calls `take` for the oldest keys of a few of the partitions. It skips tombstones, empty keys, aborted
-// records, and partitions whose offsets are unknown. A key is valid only during the call.
+// records, and partitions whose offsets are unknown if another has records. A key is valid only during the call.
 func SampleKeys(ctx context.Context, l Leaders, partitions []int32, take func(partition int32, key []byte)) error {
-	spans, _ := Begin(ctx, l, Start{Partitions: partitions})
+	spans, problems := Begin(ctx, l, Start{Partitions: partitions})
 	var u unpacker
 	sampled := 0
 	for _, s := range spans {
@@ -77,6 +77,9 @@ func SampleKeys(ctx context.Context, l Leaders, partitions []int32, take func(pa
 		if sampled++; sampled == samplePartitions {
 			break
 		}
+	}
+	if sampled == 0 && len(problems) > 0 {
+		return fmt.Errorf("partition %d: %w", problems[0].Partition, problems[0].Err)
 	}
 	return nil
 }

@@ -261,6 +261,14 @@ func TestFollow_MissesNothingWhileALeaderIsAway(t *testing.T) {
 	look(Ends{Partitions: []int32{0, 1}}, "[{0 2 4} {1 0 1}] 0")
 }
 
+func TestSampleKeys_DoesNotTakeAnUnreadableTopicForAnEmptyOne(t *testing.T) {
+	m := newModel(2)
+	m.logs[1].down = leaders.ErrNoLeader
+	if err := SampleKeys(t.Context(), m, m.all().Partitions, nil); !errors.Is(err, leaders.ErrNoLeader) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func FuzzParseCursor(f *testing.F) {
 	good := Cursor{{0, unknown, unknown}, {3, 5, 1 << 40}}.String()
 	f.Add(good)
