@@ -203,7 +203,8 @@ func TestSecurity_FaultsNameTheirSetting(t *testing.T) {
 			[]string{"ssl.ca.location=/nonexistent: open /nonexistent"}},
 		{"not PEM", open, []string{"security.protocol=SSL", "ssl.ca.location=" + properties(t, "-----BEGIN NOTHING")}, 1,
 			[]string{"ssl.ca.location="}},
-		{"Kerberos", open, []string{"sasl.mechanism=GSSAPI"}, 2, []string{"no login by Kerberos"}},
+		{"Kerberos", open, []string{"security.protocol=SASL_PLAINTEXT", "sasl.mechanism=GSSAPI", "sasl.kerberos.keytab=a.keytab"}, 2,
+			[]string{"set sasl.kerberos.principal"}},
 		{"jaas", open, []string{`sasl.jaas.config=a.PlainLoginModule required password="hunter2`}, 2,
 			[]string{"-X sasl.jaas.config=(hidden): expected a closing quote"}},
 	} {

@@ -5,17 +5,23 @@ import "holdfast/internal/protocol/kafka"
 // brokerLoginTable defines the SASL authentication settings. Each setting can be overridden per listener.
 var brokerLoginTable = perListener([]Key{
 	{Name: "sasl.enabled.mechanisms", Type: List, Default: kafka.ScramSHA512 + "," + kafka.ScramSHA256, Importance: High,
-		Doc: "How clients may log in on SASL_PLAINTEXT and SASL_SSL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER."},
+		Doc: "How clients may log in on SASL_PLAINTEXT and SASL_SSL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER, " +
+			"GSSAPI (Kerberos)."},
 	{Name: "sasl.jaas.config", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
 		Doc: "Users and passwords of PLAIN, as Kafka's PlainLoginModule has them, in listener.name.NAME.plain.sasl.jaas.config. Users " +
 			"of the cluster can log in with PLAIN as well. In the line of OAUTHBEARER, the options ssl.truststore.* name the " +
-			"authorities of the identity provider."},
+			"authorities of the identity provider. In that of GSSAPI, keyTab and principal name the broker's Kerberos keys."},
+	{Name: kerberosServiceKey, Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The service for which GSSAPI accepts tickets, such as kafka. By default it is the first part of the broker's principal."},
+	{Name: KerberosRulesKey, Type: List, Default: "DEFAULT", Importance: Medium,
+		Doc: "The rules that map a Kerberos principal to a user name. The first one that applies wins. DEFAULT takes the first part " +
+			"of a principal of the default realm."},
 	{Name: plainWithoutTLSKey, Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords. " +
 			"If it is not set, a listener allows PLAIN where a KAFKA_ variable asks for that mechanism."},
 	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
 		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB. While it is not set, a listener with " +
-			"OAUTHBEARER takes 512 KiB."},
+			"OAUTHBEARER or GSSAPI takes 512 KiB."},
 	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low,
 		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own class for the mechanism is accepted."},
 	{Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,

@@ -10,7 +10,7 @@ const (
 	madeByHand    = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"
 	noTuning      = "it needs no tuning here"
 	noTokens      = "delegation tokens are not supported"
-	noKerberos    = "Kerberos is not supported"
+	noRenewal     = "a listener only verifies Kerberos tickets, and has none to renew"
 	ownSecret     = "brokers use connections of their own, protected by broker.secret.file"
 	noThreads     = "goroutines, not thread pools: nothing to size"
 	noJVM         = "it only applies to the Java broker"

@@ -531,7 +531,7 @@ func TestCheck_NamesWhatCostsThePromise(t *testing.T) {
 		{[]string{"socket.request.max.bytes=104857601"}, "accepted"},
 		{[]string{"socket.request.max.bytes=2000000000"}, "accepted"},
 		{[]string{"sasl.enabled.mechanisms=PLAIN"}, "ignored"},
-		{[]string{"sasl.kerberos.service.name=kafka"}, "ignored"},
+		{[]string{"sasl.kerberos.kinit.cmd=kinit"}, "ignored"},
 		{[]string{"num.partitons=3"}, "unknown"},
 		{[]string{"num.partitions=0"}, "refused"},
 		{[]string{"acks.policy=allow", "acks.policy=upgrade"}, "accepted accepted"},

@@ -58,6 +58,7 @@
 //	tls_table.go     the settings of it
 //	login.go         how clients log in
 //	broker_login_table.go  the settings of that
+//	kerberos.go      the keytab and the name rules of GSSAPI
 //	issuer.go        whom an identity provider needs its certificate from
 //	min_isr_warning.go  settings with which every restart stops writes
 //	misspelt.go      settings that miss their listener

@@ -23,6 +23,7 @@ type Login struct {
 	MessageMax   int // MessageMax is the maximum size in bytes of a message before authentication.
 	FailureDelay time.Duration
 	Tokens       Tokens
+	Kerberos     *Kerberos // Kerberos is nil unless GSSAPI is enabled.
 }
 
 // Tokens holds the settings that decide which OAUTHBEARER tokens are accepted.
@@ -53,7 +54,8 @@ func (p Passwords) GoString() string { return p.String() }
 // handlers maps each SASL mechanism to Kafka's standard callback handler class. These classes are accepted in the
 // configuration because they add nothing to the mechanism.
 var handlers = map[string]string{kafka.Plain: "PlainServerCallbackHandler", kafka.ScramSHA256: "ScramServerCallbackHandler",
-	kafka.ScramSHA512: "ScramServerCallbackHandler", kafka.OAuthBearer: "OAuthBearerValidatorCallbackHandler"}
+	kafka.ScramSHA512: "ScramServerCallbackHandler", kafka.OAuthBearer: "OAuthBearerValidatorCallbackHandler",
+	kafka.GSSAPI: "SaslServerCallbackHandler"}
 
 // cutMechanism splits a trailing SASL mechanism off a dotted name such as listener.name.internal.plain. If there is
 // none, it returns the whole name and "".
@@ -114,7 +116,7 @@ func (l layers) valueFor(listener, mechanism, setting string) (Value, *ValueErro
 }
 
 func isMechanism(word string) bool {
-	return slices.ContainsFunc(append(kafka.Mechanisms(), "GSSAPI"), func(m string) bool { return strings.EqualFold(m, word) })
+	return slices.ContainsFunc(kafka.Mechanisms(), func(m string) bool { return strings.EqualFold(m, word) })
 }
 
 // Login returns the SASL settings of the named listener, or the zero Login if the listener does not use SASL.
@@ -163,6 +165,15 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 		if m == kafka.Plain {
 			login.Passwords = passwords
 		}
+		// Default to the largest message size, because a token or a ticket may list thousands of groups.
+		if (m == kafka.OAuthBearer || m == kafka.GSSAPI) && !l.isSetFor(on.Name, "sasl.server.max.receive.size") {
+			login.MessageMax = loginMessageMax
+		}
+		if m == kafka.GSSAPI {
+			if login.Kerberos, err = l.kerberos(on); err != nil {
+				return login, err
+			}
+		}
 		if m == kafka.OAuthBearer {
 			login.Tokens = Tokens{Keys: value(m, "sasl.oauthbearer.jwks.endpoint.url").Text,
 				Audiences: value(m, "sasl.oauthbearer.expected.audience").List,
@@ -171,10 +182,6 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 				Refresh: max(millis(value(m, "sasl.oauthbearer.jwks.endpoint.refresh.ms").Int), time.Minute)}
 			login.Tokens.GroupsClaim, login.Tokens.GroupsOptional = value(m, GroupsClaimKey).Text, value(m, GroupsOptionalKey).Bool
 			login.Tokens.Truststore = l.issuerTruststore(on)
-			// Default to the largest message size, because a token may list thousands of groups.
-			if !l.isSetFor(on.Name, "sasl.server.max.receive.size") {
-				login.MessageMax = loginMessageMax
-			}
 			if err := login.Tokens.check(); err != nil {
 				return login, err
 			}
@@ -192,10 +199,7 @@ func (l layers) login(on Listener) (Login, *ValueError) {
 func (l layers) checkMechanism(on Listener, mechanism string) *ValueError {
 	name, text := l.forMechanism(on.Name, "", "sasl.enabled.mechanisms")
 	refuse := func(cause string) *ValueError { return &ValueError{Key: name, Value: clip(text), Cause: cause} }
-	switch {
-	case mechanism == "GSSAPI":
-		return refuse("Kerberos (GSSAPI) is not supported; use " + strings.Join(kafka.Mechanisms(), ", "))
-	case !slices.Contains(kafka.Mechanisms(), mechanism):
+	if !slices.Contains(kafka.Mechanisms(), mechanism) {
 		return refuse(fmt.Sprintf("unknown mechanism %q; expected %s", clip(mechanism), strings.Join(kafka.Mechanisms(), ", ")))
 	}
 	accepted, err := l.valueFor(on.Name, mechanism, plainWithoutTLSKey)
@@ -221,7 +225,12 @@ func className(text string) string {
 // modules maps each SASL mechanism to Kafka's standard login module class. These classes are accepted in the
 // configuration because they add nothing to the mechanism.
 var modules = map[string]string{kafka.Plain: "PlainLoginModule", kafka.ScramSHA256: "ScramLoginModule",
-	kafka.ScramSHA512: "ScramLoginModule", kafka.OAuthBearer: "OAuthBearerLoginModule"}
+	kafka.ScramSHA512: "ScramLoginModule", kafka.OAuthBearer: "OAuthBearerLoginModule", kafka.GSSAPI: kerberosModule}
+
+// isFor reports whether m is the standard login module of the mechanism.
+func (m loginModule) isFor(mechanism string) bool {
+	return m.class != "" && (m.class == modules[mechanism] || isBuiltInClass(m.class, className(modules[mechanism])))
+}
 
 // passwords returns the users and passwords in the listener's sasl.jaas.config for the mechanism. A key without a
 // mechanism prefix is ignored, because it configures the broker as a SASL client, which a Holdfast broker never is.
@@ -234,7 +243,7 @@ func (l layers) passwords(on Listener, mechanism string) (Passwords, *ValueError
 	if err != nil {
 		return nil, &ValueError{Key: name, Cause: err.Error()}
 	}
-	if m.class == "" || !isBuiltInClass(m.class, modules[mechanism]) {
+	if !m.isFor(mechanism) {
 		return nil, &ValueError{Key: name, Cause: fmt.Sprintf("login module %q cannot be loaded; for %s only %s is known",
 			clip(m.class), mechanism, modules[mechanism])}
 	}

@@ -96,7 +96,7 @@ func TestLogin_Refused(t *testing.T) {
 		{"not supported", without(1, "sasl.oauthbearer.jwks.endpoint.url=https://me:hush@id/keys")},
 		{"expected.audience: OAUTHBEARER needs it", without(2)},
 		{"expected.issuer: OAUTHBEARER needs it", without(3)},
-		{"Kerberos (GSSAPI) is not supported", []string{"sasl.enabled.mechanisms=GSSAPI"}},
+		{"GSSAPI needs the broker's keytab", []string{"sasl.enabled.mechanisms=GSSAPI"}},
 		{"unknown mechanism", []string{"sasl.enabled.mechanisms=SCRAM"}},
 		{"nobody could log in", []string{"sasl.enabled.mechanisms="}},
 		{"sasl.plain.without.encryption=true", []string{"sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN"}},

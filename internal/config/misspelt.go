@@ -110,6 +110,8 @@ func loginAdmitsMore(mechanism, setting, has, value string) bool {
 		return err != nil || wanted > 0 && (is <= 0 || is > wanted)
 	case "sasl.server.callback.handler.class":
 		return !isBuiltInClass(value, handlers[mechanism])
+	case kerberosServiceKey, KerberosRulesKey:
+		return mechanism == kafka.GSSAPI && has != "" && has != value
 	case validatorKey:
 		return mechanism == kafka.OAuthBearer && !isBuiltInClass(value, "DefaultJwtValidator", "BrokerJwtValidator")
 	case "sasl.oauthbearer.expected.audience":

@@ -58,7 +58,7 @@ func (x *script) setJAAS(on Listener, mechanism string, m loginModule, origin st
 
 // addListedUsers lets the users in KAFKA_CLIENT_USERS authenticate on the listener with SCRAM and PLAIN.
 func (x *script) addListedUsers(on Listener) {
-	if slices.Equal(x.mechanisms(on), []string{kafka.OAuthBearer}) {
+	if slices.Equal(x.mechanisms(on), []string{kafka.OAuthBearer}) || slices.Equal(x.mechanisms(on), []string{kafka.GSSAPI}) {
 		return
 	}
 	users := x.listedUsers(on)
@@ -156,14 +156,15 @@ func (x *script) acceptPlain(on Listener) {
 		spelledAs(origin, plainWithoutTLSKey)+"=true to end this warning")
 }
 
-// readJAASFile takes the listener's missing sasl.jaas.config for PLAIN and OAUTHBEARER from a JAAS file. An
-// unusable file is an error if the PLAIN users would come from that file, and otherwise only a warning.
+// readJAASFile takes the listener's missing sasl.jaas.config for PLAIN, OAUTHBEARER and GSSAPI from a JAAS file. An
+// unusable file is an error if the PLAIN users or the keytab would come from that file, and otherwise only a warning.
 func (x *script) readJAASFile(on Listener, file, origin string) {
-	if !x.lacksJAAS(on, kafka.Plain) && !x.lacksJAAS(on, kafka.OAuthBearer) {
+	needed := x.lacksJAAS(on, kafka.Plain) || x.lacksJAAS(on, kafka.GSSAPI)
+	if !needed && !x.lacksJAAS(on, kafka.OAuthBearer) {
 		return // The file is not needed for SCRAM, whose login module holds no client credentials.
 	}
 	fail := x.warn
-	if x.lacksJAAS(on, kafka.Plain) {
+	if needed {
 		fail = x.refuse
 	}
 	text, err := readText(x.sources, file)
@@ -180,7 +181,7 @@ func (x *script) readJAASFile(on Listener, file, origin string) {
 	if !own {
 		section = sections["KafkaServer"]
 	}
-	for _, mechanism := range []string{kafka.Plain, kafka.OAuthBearer} {
+	for _, mechanism := range []string{kafka.Plain, kafka.OAuthBearer, kafka.GSSAPI} {
 		if !x.lacksJAAS(on, mechanism) {
 			continue
 		}
@@ -202,7 +203,7 @@ func (x *script) readJAASFile(on Listener, file, origin string) {
 func moduleFor(section []loginModule, mechanism string) (joined loginModule, found bool) {
 	joined = loginModule{class: modules[mechanism], options: map[string]string{}}
 	for _, m := range slices.Backward(section) {
-		if m.class != "" && isBuiltInClass(m.class, modules[mechanism]) {
+		if m.isFor(mechanism) {
 			maps.Copy(joined.options, m.options)
 			found = true
 		}

@@ -74,7 +74,7 @@ func TestSecurity_RefusedOnlyWhereItIsRead(t *testing.T) {
 		{"ssl.engine.factory.class=a.B", "SSL", "Java classes cannot be loaded"},
 		{"listener.name.x.ssl.client.auth=yes", "SSL", "expected one of required, requested, none"},
 		{"listener.name.x.ssl.truststore.type=BCFKS", "SASL_SSL", "expected PEM, PKCS12 or JKS"},
-		{"sasl.enabled.mechanisms=GSSAPI", "SASL_SSL", "Kerberos (GSSAPI) is not supported"},
+		{"sasl.enabled.mechanisms=NTLM", "SASL_SSL", "unknown mechanism"},
 		{"sasl.plain.without.encryption=maybe", "SASL_SSL", "expected true or false"},
 		{"connections.max.reauth.ms=1h", "SASL_SSL", "expected a whole number"},
 		{"listener.name.x.sasl.server.max.receive.size=", "SASL_SSL", "expected a whole number"},

@@ -5,10 +5,12 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
+	"os"
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/certs"
+	"holdfast/internal/security/kerberos"
 	"holdfast/internal/security/login"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/loginsvc"
@@ -41,7 +43,28 @@ func (n *Node) loginOptions(ctx context.Context) (loginsvc.Options, error) {
 		}
 	}
 	return loginsvc.Options{Rand: n.o.Env.Rand, Key: key, StaticUsers: written,
+		Kerberos:  func(listener, host string) login.Exchange { return n.acceptors[listener].Exchange(host) },
 		TokenKeys: func(listener string) loginsvc.TokenKeys { return all[listener] }}, nil
+}
+
+// openKeytabs reads the keytab of each listener with GSSAPI, and keeps reloading it until ctx ends.
+func (n *Node) openKeytabs(ctx context.Context) error {
+	n.acceptors = map[string]*kerberos.Acceptor{}
+	replays := &kerberos.Replays{}
+	for _, l := range n.o.Config.Listeners {
+		settings := n.o.Config.Login(l.Name).Kerberos
+		if settings == nil {
+			continue
+		}
+		acceptor, err := kerberos.NewAcceptor(kerberos.AcceptorOptions{Settings: *settings, Replays: replays, Getenv: os.Getenv,
+			FS: n.o.Env.FS, Clock: n.o.Env.Clock, Log: n.o.Log.With("listener", l.Name)})
+		if err != nil {
+			return fmt.Errorf("GSSAPI on listener %s: %w", l.Name, err)
+		}
+		n.acceptors[l.Name] = acceptor
+		n.group.Go(func() { acceptor.Run(ctx) })
+	}
+	return nil
 }
 
 // providerAuthorities returns a function that loads the CA certificates for the identity provider from the

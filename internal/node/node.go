@@ -37,6 +37,7 @@ import (
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/auth/seal"
 	"holdfast/internal/security/certs"
+	"holdfast/internal/security/kerberos"
 	"holdfast/internal/security/login/jwks"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
@@ -72,7 +73,7 @@ type Options struct {
 	OnlyOurs func(name string) bool
 	// DNS lets the broker explain connections that fail because of an outdated DNS answer. Nil: names are not examined.
 	DNS DNS
-	// Reloads has something whenever certificates should be read at once. It may be nil.
+	// Reloads has something whenever certificates and keytabs should be read at once. It may be nil.
 	Reloads <-chan struct{}
 	// Level is the newest metadata feature level that the broker says it knows, which lets a
 	// test play an older version; 0: meta.FeatureLevelMax.
@@ -153,6 +154,8 @@ type Node struct {
 	trail *auditsvc.Trail
 	// tokenKeys are those of the listeners that take tokens, by their names.
 	tokenKeys map[string]*jwks.Keys
+	// acceptors verify Kerberos tickets for the listeners with GSSAPI, by listener name.
+	acceptors map[string]*kerberos.Acceptor
 	proof     *secretCheck
 	stopWait  stopWait
 	states    *stateLog

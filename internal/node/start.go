@@ -150,8 +150,11 @@ func (n *Node) listen(background context.Context) error {
 	if err := n.listenSchemas(background); err != nil {
 		return err
 	}
+	if err := n.openKeytabs(background); err != nil {
+		return err
+	}
 	if n.o.Reloads != nil {
-		n.group.Go(func() { forwardReloads(background, n.o.Reloads, n.certificates) })
+		n.group.Go(func() { n.forwardReloads(background) })
 	}
 	return nil
 }

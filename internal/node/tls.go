@@ -43,13 +43,16 @@ func withTLS(l net.Listener, listener *server.Listener) net.Listener {
 	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 }
 
-// forwardReloads makes every listener reload its certificates whenever a reload is requested, until ctx ends.
-func forwardReloads(ctx context.Context, requests <-chan struct{}, sources []*certs.Source) {
+// forwardReloads makes every listener reload its certificates and its keytab whenever a reload is requested, until ctx ends.
+func (n *Node) forwardReloads(ctx context.Context) {
 	for {
 		select {
-		case <-requests:
-			for _, s := range sources {
+		case <-n.o.Reloads:
+			for _, s := range n.certificates {
 				s.Reload()
+			}
+			for _, a := range n.acceptors {
+				a.Reload()
 			}
 		case <-ctx.Done():
 			return

@@ -225,6 +225,9 @@ func (d *diagnosis) login(ctx context.Context) bool {
 		if s.Mechanism() == client.MSKIAM {
 			who = "with the keys of AWS"
 		}
+		if s.Mechanism() == kafka.GSSAPI {
+			who = "with a Kerberos ticket"
+		}
 		return d.good(checkLogin, "logged in %s by %s", who, s.Mechanism())
 	}
 	if t, ok := tlsProblem(d.address, err); ok { // In TLS 1.3 the server rejects a client certificate only after the handshake.
@@ -252,15 +255,22 @@ func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err err
 	s := c.Security
 	var token *client.TokenError
 	var unsigned *client.SigningError
+	var ticket *client.TicketError
 	switch {
+	case errors.As(err, &ticket):
+		return problem{ticket.Error(), sideClient,
+			"Check krb5.conf, the keytab or ticket cache, and that the broker's address has the host name of its principal."}, true
 	case errors.As(err, &unsigned):
 		return problem{unsigned.Error(), sideClient, "Check where the keys come from: aws.credentials, or sasl.jaas.config."}, true
 	case errors.As(err, &token):
 		return problem{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
 	case !s.UsesSASL() && len(seen.mechanisms) > 0:
+		mechanism, credentials := preferredMechanism(seen.mechanisms), "sasl.username and sasl.password"
+		if mechanism == kafka.GSSAPI {
+			credentials = "and run kinit"
+		}
 		return problem{fmt.Sprintf("%s asks for a login, but security.protocol is %s", address, s.Protocol()), sideClient,
-			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, sasl.username and sasl.password.", seen.protocol(),
-				preferredMechanism(seen.mechanisms))}, true
+			fmt.Sprintf("Set security.protocol=%s, sasl.mechanism=%s, %s.", seen.protocol(), mechanism, credentials)}, true
 	case !s.UsesSASL():
 		return problem{}, false
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), len(seen.mechanisms) > 0 && !slices.Contains(seen.mechanisms, s.Mechanism()):
@@ -281,6 +291,9 @@ func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err err
 		if s.Mechanism() == client.MSKIAM {
 			return problem{fmt.Sprintf("%s refuses the login by %s: %s", address, s.Mechanism(), reasonOf(err)), sideClient,
 				"Check the keys, the clock of this machine, and that an IAM policy allows kafka-cluster:Connect."}, true
+		}
+		if s.Mechanism() == kafka.GSSAPI {
+			return problem{fmt.Sprintf("%s refuses the Kerberos ticket", address), sideClient, "The broker's log names the cause."}, true
 		}
 		if s.User() == "" {
 			// Brokers write the reason for rejecting a token only to their own logs.
@@ -447,8 +460,9 @@ func IsSecurityError(err error) bool {
 	_, ok := tlsProblem("", err)
 	_, token := errors.AsType[*client.TokenError](err)
 	_, unsigned := errors.AsType[*client.SigningError](err)
-	return ok || token || unsigned || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||
-		errors.Is(err, kerr.IllegalSaslState)
+	_, ticket := errors.AsType[*client.TicketError](err)
+	return ok || token || ticket || unsigned || errors.Is(err, kerr.SaslAuthenticationFailed) ||
+		errors.Is(err, kerr.UnsupportedSaslMechanism) || errors.Is(err, kerr.IllegalSaslState)
 }
 
 // listenerInfo is what unauthenticated probing has found out about a listener.

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func Secure(s client.Settings) (ops.Secured, error) {
 	if err != nil {
 		return ops.Secured{}, err
 	}
-	login, err := s.SASL(vfs.OS{})
+	login, err := s.ForSystemUser(os.Getuid()).SASL(vfs.OS{})
 	return ops.Secured{TLS: encrypted, Sasl: login}, err
 }
 

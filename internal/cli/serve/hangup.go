@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// hangups turns each SIGHUP into a request to reload certificates, until `stop` is called. Certificate renewal
+// hangups turns each SIGHUP into a request to reload certificates and keytabs, until `stop` is called. Certificate renewal
 // hooks send SIGHUP, and systemd would not restart a broker that this signal had ended. If endsWithTerminal is set,
 // as for `holdfast dev` in a terminal, SIGHUP still ends the process.
 func hangups(logger *slog.Logger, endsWithTerminal bool) (reloads <-chan struct{}, stop func()) {
@@ -20,7 +20,7 @@ func hangups(logger *slog.Logger, endsWithTerminal bool) (reloads <-chan struct{
 	signal.Notify(signals, syscall.SIGHUP)
 	go func() {
 		for range signals {
-			logger.Info("SIGHUP: looking for new certificates; other settings need a restart")
+			logger.Info("SIGHUP: looking for new certificates and keytabs; other settings need a restart")
 			clock.Signal(wishes)
 		}
 	}()

@@ -11,17 +11,18 @@ import (
 	"holdfast/internal/security/certs"
 )
 
-// checkFiles checks the certificates, mirror links and object stores that a broker opens at startup. It checks
+// checkFiles checks the certificates, keytabs, mirror links and object stores that a broker opens at startup. It checks
 // nothing if the settings themselves are invalid.
 func (a *app) checkFiles(s config.Sources, load loader, settings []config.Setting, o checkOptions) []config.Finding {
 	b, _, err := load(s)
 	if err != nil {
 		return nil
 	}
+	found := append(a.checkCertificates(b, settings), checkKeytabs(b, settings)...)
 	if o.startup { // A broker starts even if it cannot use a link or a store.
-		return a.checkCertificates(b, settings)
+		return found
 	}
-	return slices.Concat(a.checkCertificates(b, settings), checkLinks(b, settings), checkStores(b, settings))
+	return slices.Concat(found, checkLinks(b, settings), checkStores(b, settings))
 }
 
 // checkCertificates opens each TLS listener's keystore and truststore, and reports files that are unusable and

@@ -1,6 +1,6 @@
-// Package subject converts the subject of a client certificate into a user name exactly as Apache Kafka does, so
-// that ACLs written for Kafka match the same clients in Holdfast. Package config parses the mapping rules, and TLS
-// listeners apply them.
+// Package subject converts the subject of a client certificate, or a Kerberos principal, into a user name exactly as
+// Apache Kafka does, so that ACLs written for Kafka match the same clients in Holdfast. Package config parses the
+// mapping rules, and listeners apply them.
 //
 // # Invariants
 //
@@ -11,4 +11,5 @@
 // Deviations from Apache Kafka:
 //   - The patterns of mapping rules cannot use look-around or back-references. Such rules are rejected at startup.
 //   - A subject that is not valid UTF-8 is rejected, whereas Java substitutes question marks.
+//   - A Kerberos principal with a control character, or whose user name would be empty, is rejected.
 package subject

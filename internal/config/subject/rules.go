@@ -152,11 +152,20 @@ func (r Rules) User(name string) (string, bool) {
 }
 
 func (r rule) apply(name string) string {
+	name = replace(name, r.inside, r.into, -1)
+	if r.fold != nil {
+		return r.fold(name)
+	}
+	return name
+}
+
+// replace replaces the first `matches` matches of the pattern in the name, or all of them if `matches` is -1.
+func replace(name string, pattern *regexp.Regexp, into []replacementPart, matches int) string {
 	var out strings.Builder
 	end := 0
-	for _, at := range r.inside.FindAllStringSubmatchIndex(name, -1) {
+	for _, at := range pattern.FindAllStringSubmatchIndex(name, matches) {
 		out.WriteString(name[end:at[0]])
-		for _, p := range r.into {
+		for _, p := range into {
 			if out.WriteString(p.text); p.group >= 0 && at[2*p.group] >= 0 {
 				out.WriteString(name[at[2*p.group]:at[2*p.group+1]])
 			}
@@ -164,9 +173,6 @@ func (r rule) apply(name string) string {
 		end = at[1]
 	}
 	out.WriteString(name[end:])
-	if r.fold != nil {
-		return r.fold(out.String())
-	}
 	return out.String()
 }
 

@@ -67,6 +67,10 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	if err := security.Check(); err != nil {
 		return nil, err
 	}
+	if security.UsesTicketCache() {
+		return nil, errors.New("a link needs a keytab for GSSAPI, because a ticket from kinit expires; " +
+			"set sasl.kerberos.keytab and sasl.kerberos.principal")
+	}
 	for i, server := range s.servers {
 		protocol, address := config.CutProtocol(server)
 		if err := security.CheckProtocol(protocol); err != nil {
@@ -136,12 +140,13 @@ func failure(what string, err error) *mirrorsource.Error {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, noToken := errors.AsType[*client.TokenError](err)
 	_, unsigned := errors.AsType[*client.SigningError](err)
+	_, noTicket := errors.AsType[*client.TicketError](err)
 	_, hungUp := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	alert, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case code != nil:
 		return refusal(what, code.Code)
-	case untrusted, noToken, unsigned, alert != nil && alert.Op == "remote error":
+	case untrusted, noToken, noTicket, unsigned, alert != nil && alert.Op == "remote error":
 		return mirrorsource.Errorf(mirrorsource.LoginRefused, "%s: %v; check the link's settings for TLS and SASL", what, err)
 	case hungUp:
 		return mirrorsource.Errorf(mirrorsource.LoginRefused,

@@ -2,8 +2,8 @@
 // TLS configuration and SASL mechanisms from them. Holdfast uses it wherever it acts as a Kafka client, such as in
 // commands and mirror links.
 //
-// The package opens no connection to a broker. Its only network requests fetch an OAuth token or AWS credentials
-// when a connection authenticates.
+// The package opens no connection to a broker. Its only network requests fetch an OAuth token, a Kerberos ticket or
+// AWS credentials when a connection authenticates.
 //
 // # Invariants
 //

@@ -9,8 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// setJAAS applies a sasl.jaas.config value. Depending on the login module, it sets the user and password, the OAuth
-// options or the IAM options.
+// setJAAS applies a sasl.jaas.config value. Depending on the login module, it sets the user and password, or the
+// options of OAuth, Kerberos or IAM.
 func setJAAS(s *Settings, text string) error {
 	class, options, err := config.ParseJAAS(text)
 	if err != nil {
@@ -31,6 +31,11 @@ func setJAAS(s *Settings, text string) error {
 			s.mechanism = kafka.OAuthBearer
 		}
 		s.setTokenOptions(options)
+	case "Krb5LoginModule":
+		if s.mechanism == "" {
+			s.mechanism = kafka.GSSAPI
+		}
+		s.setKerberosOptions(options)
 	case "IAMLoginModule":
 		if s.mechanism == "" {
 			s.mechanism = MSKIAM
@@ -38,7 +43,7 @@ func setJAAS(s *Settings, text string) error {
 		return s.iam.setModule(options)
 	default:
 		return fmt.Errorf("the login module %q is not supported; expected PlainLoginModule, ScramLoginModule, "+
-			"OAuthBearerLoginModule or IAMLoginModule", module)
+			"OAuthBearerLoginModule, Krb5LoginModule or IAMLoginModule", module)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ var properties = sorted(
 		return err
 	}},
 
-	Property{Name: "sasl.mechanism", Doc: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 (default), OAUTHBEARER or AWS_MSK_IAM",
+	Property{Name: "sasl.mechanism", Doc: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 (default), OAUTHBEARER, GSSAPI or AWS_MSK_IAM",
 		set: setMechanism},
 	Property{Name: "sasl.mechanisms", Doc: "the same as sasl.mechanism", set: setMechanism},
 	Property{Name: "sasl.jaas.config", Doc: "login module with user and password, as in Kafka's client.properties", Secret: true,
@@ -98,6 +98,21 @@ var properties = sorted(
 	Property{Name: "https.ca.location", Doc: "OAUTHBEARER: PEM file with the authorities of the token endpoint; default: the system's",
 		File: true, set: func(s *Settings, v string) error {
 			s.oauth.truststore = certSource{file: v, property: "https.ca.location"}
+			return nil
+		}},
+
+	Property{Name: "sasl.kerberos.service.name", Doc: "GSSAPI: first part of the brokers' principals; default: kafka",
+		set: func(s *Settings, v string) error {
+			s.kerberos.Service = v
+			return nil
+		}},
+	Property{Name: "sasl.kerberos.principal", Doc: "GSSAPI: principal who logs in", set: func(s *Settings, v string) error {
+		s.kerberos.Principal = v
+		return nil
+	}},
+	Property{Name: "sasl.kerberos.keytab", Doc: "GSSAPI: keytab of that principal; default: use the ticket from kinit", File: true,
+		set: func(s *Settings, v string) error {
+			s.kerberos.Keytab = v
 			return nil
 		}},
 
@@ -222,6 +237,10 @@ var properties = sorted(
 	Property{Name: "sasl.login.callback.handler.class"}, Property{Name: "sasl.client.callback.handler.class"},
 	Property{Name: "sasl.login.class"},
 	Property{Name: "sasl.oauthbearer.jwt.retriever.class"}, Property{Name: "sasl.oauthbearer.method"},
+
+	// These are ignored too, because a Kerberos ticket is fetched when a connection needs it.
+	Property{Name: "sasl.kerberos.kinit.cmd"}, Property{Name: "sasl.kerberos.min.time.before.relogin"},
+	Property{Name: "sasl.kerberos.ticket.renew.jitter"}, Property{Name: "sasl.kerberos.ticket.renew.window.factor"},
 )
 
 func sorted(list ...Property) []Property {
@@ -237,9 +256,6 @@ func oneOf(value string, known []string) (string, error) {
 }
 
 func setMechanism(s *Settings, v string) (err error) {
-	if strings.EqualFold(v, "GSSAPI") {
-		return fmt.Errorf("no login by Kerberos is supported; expected one of %s", strings.Join(kafka.Mechanisms(), ", "))
-	}
 	s.mechanism, err = oneOf(v, append(kafka.Mechanisms(), MSKIAM))
 	return err
 }

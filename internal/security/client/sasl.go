@@ -15,6 +15,10 @@ func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
 	if err := s.Check(); err != nil || !s.UsesSASL() {
 		return nil, err
 	}
+	if s.Mechanism() == kafka.GSSAPI {
+		m, err := s.kerberosMechanism(fs)
+		return []sasl.Mechanism{m}, err
+	}
 	password := scram.Auth{User: s.user, Pass: s.password, IsToken: s.delegated}
 	switch s.mechanism {
 	case kafka.Plain:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/kerberos"
 )
 
 // These are the values of security.protocol.
@@ -27,8 +28,11 @@ type Settings struct {
 	user, password string
 	delegated      bool // true if `user` is the id of a delegation token
 
-	oauth oauthSettings
-	iam   iamSettings
+	oauth    oauthSettings
+	iam      iamSettings
+	kerberos kerberos.Login
+
+	systemUser int // the user whose default ticket cache Kerberos reads
 
 	truststore    certSource // the trusted CAs; empty means the system's CAs
 	chain         certSource // the client's certificate chain, possibly with the private key
@@ -61,7 +65,8 @@ func (s Settings) With(name, value string) (Settings, error) {
 		return s, nil
 	}
 	value = strings.TrimSpace(value)
-	if name != "security.protocol" {
+	// Files for plaintext listeners often have a leftover Kerberos property, which Check must not refuse.
+	if name != "security.protocol" && !strings.HasPrefix(name, "sasl.kerberos.") {
 		s.lastProperty = name
 	}
 	return s, p.set(&s, value)
@@ -87,9 +92,9 @@ func (s Settings) HasCertificate() bool {
 func (s Settings) UsesSASL() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
 
 // User returns the user name for PLAIN or SCRAM. It returns "" if the client does not use SASL, or authenticates
-// with an OAuth token or AWS credentials.
+// with an OAuth token, a Kerberos ticket or AWS credentials.
 func (s Settings) User() string {
-	if !s.UsesSASL() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM {
+	if !s.UsesSASL() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM || s.mechanism == kafka.GSSAPI {
 		return ""
 	}
 	return s.user
@@ -100,6 +105,8 @@ func (s Settings) Mechanism() string {
 	switch {
 	case !s.UsesSASL():
 		return ""
+	case s.mechanism == "" && s.user == "" && s.kerberos != kerberos.Login{}: // GSSAPI is the default of Java and librdkafka.
+		return kafka.GSSAPI
 	case s.mechanism == "":
 		return kafka.ScramSHA512
 	}
@@ -119,6 +126,10 @@ func (s Settings) Check() error {
 		return s.oauth.check()
 	case s.mechanism == MSKIAM:
 		return s.iam.check()
+	case s.Mechanism() == kafka.GSSAPI:
+		if s.kerberos.Keytab != "" && s.kerberos.Principal == "" {
+			return fmt.Errorf("a keytab needs a principal: set sasl.kerberos.principal, or principal in sasl.jaas.config")
+		}
 	case s.user == "" || s.password == "":
 		return fmt.Errorf("security.protocol=%s needs a user and a password: set sasl.username and sasl.password, or sasl.jaas.config",
 			s.protocol)

@@ -1,4 +1,5 @@
-// Package login implements the server side of SASL authentication: PLAIN, SCRAM and OAUTHBEARER.
+// Package login implements the server side of SASL authentication: PLAIN, SCRAM and OAUTHBEARER. GSSAPI is in package
+// kerberos.
 //
 // The package does no I/O. Each authentication in progress is an Exchange, which takes the client's messages and
 // returns the replies. Time and randomness are passed in as arguments. Package api handles the Kafka requests that

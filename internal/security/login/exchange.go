@@ -41,6 +41,8 @@ type RefusedError struct {
 	Why string
 	// Limited is true if the password was not checked because of too many failed attempts.
 	Limited bool
+	// Replayed is true if a Kerberos authenticator was used before.
+	Replayed bool
 	// WrongPassword is true if the password was checked and was wrong, which counts as a failed attempt.
 	WrongPassword bool
 	// User is the unverified user name that the client claimed, or empty if the exchange did not get that far.

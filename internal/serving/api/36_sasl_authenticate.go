@@ -61,11 +61,21 @@ func (a *API) authErrorMessage(err error, mechanism string, again bool) string {
 }
 
 // rawSASLToken handles a SASL token that arrives without a Kafka request header, as it does after SaslHandshake
-// version 0.
+// version 0, or from a Kerberos client that sends no SaslHandshake.
 func (a *API) rawSASLToken(r *Request) (*Reply, Pending) {
-	message, _, err := a.stepLogin(r, r.body)
+	s := &r.Conn.admission
+	if s.exchange == nil {
+		s.exchange, s.mechanism, s.rawTokens = a.exchange(r.Conn, kafka.GSSAPI), kafka.GSSAPI, true
+		if s.exchange == nil {
+			return a.failLogin(r, dropReply(), &login.RefusedError{Why: "the client uses GSSAPI, which is not in sasl.enabled.mechanisms"})
+		}
+	}
+	message, done, err := a.stepLogin(r, r.body)
 	if err != nil {
 		return a.failLogin(r, dropReply(), err)
+	}
+	if done && s.mechanism == kafka.GSSAPI { // The client would read an empty frame as the response to its next request.
+		return silentReply(), nil
 	}
 	reply := replies.Get().(*Reply)
 	reply.buf, reply.last = append(append(reply.buf[:0], 0, 0, 0, 0), message...), false

@@ -163,7 +163,7 @@ type Request struct {
 
 // Parse reads the request header of a frame. The body stays in the frame.
 func (r *Request) Parse(frame []byte) error {
-	if r.Conn != nil && r.Conn.ExpectsRawToken() {
+	if r.Conn != nil && (r.Conn.ExpectsRawToken() || len(frame) > 0 && r.Conn.beginsRawGSSAPI(frame[0])) {
 		r.Header.Key, r.body, r.bare = wire.KeySASLAuthenticate, frame, true
 		return nil
 	}

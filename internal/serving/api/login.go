@@ -47,13 +47,19 @@ func (c *Conn) NeedsLogin() bool {
 // SaslHandshake version 0. Only the connection's reader goroutine may call it.
 func (c *Conn) ExpectsRawToken() bool { return c.admission.rawTokens }
 
+// beginsRawGSSAPI reports whether a frame with this first byte starts a Kerberos login without SaslHandshake, as older
+// releases of sarama and franz-go do. Only the connection's reader goroutine may call it.
+func (c *Conn) beginsRawGSSAPI(first byte) bool {
+	return first == kafka.GSSAPIFirstByte && c.NeedsLogin() && c.admission.exchange == nil
+}
+
 // loginKeys are the APIs that a client may use before it has authenticated.
 var loginKeys = []kafka.APIKey{wire.KeyApiVersions, wire.KeySASLHandshake, wire.KeySASLAuthenticate}
 
 // preAuthLimits returns the maximum frame size and the decoding memory factor for a request from a client that has
 // not authenticated.
 func (a *API) preAuthLimits(c *Conn, key kafka.APIKey) (frameMax, decodeFactor int) {
-	if !c.ExpectsRawToken() && !slices.Contains(loginKeys, key) {
+	if !c.ExpectsRawToken() && !c.beginsRawGSSAPI(byte(key>>8)) && !slices.Contains(loginKeys, key) {
 		return 0, 1
 	}
 	return a.login(c).MessageMax, 2
@@ -200,7 +206,7 @@ func (a *API) failLogin(r *Request, reply *Reply, err error) (*Reply, Pending) {
 	if !r.Conn.admission.failureLogged {
 		a.logFailedLogin(r, refused)
 	}
-	if ok && refused.Limited {
+	if ok && (refused.Limited || refused.Replayed) { // Java would take an error code as final.
 		reply.Release()
 		reply = dropReply()
 	}

@@ -28,6 +28,8 @@ type Options struct {
 	Key [32]byte
 	// TokenKeys returns the token signing keys for a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
+	// Kerberos starts the login of a client at the address `host` on a listener with GSSAPI.
+	Kerberos func(listener, host string) login.Exchange
 	// StaticUsers holds the SCRAM users that this broker's environment variables define, by listener.
 	StaticUsers map[string]login.StaticUsers
 }
@@ -47,7 +49,7 @@ type Logins struct {
 	image func() *meta.Image
 
 	plain        slots // Limits concurrent PLAIN checks, which take milliseconds.
-	scram        slots // Limits concurrent SCRAM checks, which take microseconds and must not wait behind PLAIN checks.
+	scram        slots // Limits concurrent SCRAM and GSSAPI checks, which are fast and must not wait behind PLAIN checks.
 	mu           sync.Mutex
 	known        *login.PasswordCache
 	tries        login.AttemptLimiter
@@ -82,6 +84,8 @@ func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 		return login.NewSCRAM(l.withStaticUsers(l.Users(c), c.Listener), meta.SCRAMSHA512, l.nonce())
 	case kafka.Plain:
 		return login.NewPlain(l.Users(c))
+	case kafka.GSSAPI:
+		return l.o.Kerberos(c.Listener, c.Host)
 	case kafka.OAuthBearer:
 		return login.NewBearer(func(token string) (login.Identity, error) { return l.ValidateToken(c, token) })
 	}

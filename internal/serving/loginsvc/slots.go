@@ -22,7 +22,7 @@ func (l *Logins) slotsFor(mechanism string) slots {
 	switch mechanism {
 	case kafka.Plain:
 		return l.plain
-	case kafka.ScramSHA256, kafka.ScramSHA512:
+	case kafka.ScramSHA256, kafka.ScramSHA512, kafka.GSSAPI:
 		return l.scram
 	}
 	return nil
