@@ -35,6 +35,7 @@
 //	topics_test.go        features: plain writes, DeleteRecords, retention, compaction, elections, undeletion
 //	groups_test.go        feature: consumer groups
 //	added_test.go         feature: partitions are added while groups read with auto.offset.reset=latest
+//	kerberos_test.go      feature: clients that log in with Kerberos tickets
 //	balancing_test.go     feature: continuous balancing, leader.racks and an operator's balance
 //	transactions_test.go  feature: transactions
 //	queues_test.go        feature: share groups

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 	"holdfast/tests/harness/flock"
@@ -40,6 +41,7 @@ type site struct {
 	addresses []string
 	admin     *kadm.Client
 	raw       *kgo.Client // the client underlying admin
+	login     []kgo.Opt   // how clients log in at the addresses, if they must
 }
 
 type broker struct {
@@ -59,6 +61,9 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 		w.giveNewDisk(b)
 		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ","),
 			"schema.registry.listen", b.Host + registryPort}
+		if slices.Contains(settings, "GSSAPI") {
+			own = append(own, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://"+b.Host+kerberosPort)
+		}
 		if w.hasRacks {
 			own = append(own, "broker.rack", b.Host)
 		}
@@ -81,6 +86,9 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 
 func (w *world) giveNewDisk(b *broker) {
 	b.Ground = w.ground.Host(b.Host, w.ground.Rand.Uint64())
+	if w.keytab != nil {
+		w.must(vfs.WriteFile(b.Ground.FS, keytabFile, w.keytab))
+	}
 	b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync))
 	if w.source != nil || w.fickle != nil {
 		b.Ground.Net = sourceNet{b.Ground.Net, w}
@@ -136,7 +144,7 @@ func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2000), kgo.ProduceRequestTimeout(3 * time.Second),
 		kgo.RequestTimeoutOverhead(2 * time.Second), kgo.FetchMaxWait(2 * time.Second), kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }), kgo.RetryTimeout(10 * time.Second),
-	}, opts)...)
+	}, s.login, opts)...)
 	s.w.must(err)
 	return c
 }
