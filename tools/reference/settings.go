@@ -27,7 +27,7 @@ const groupIntro = "`holdfast group config set` gives them to one group, within 
 	"`group.consumer.max.*`. Members of the classic protocol choose these times themselves."
 
 const ignoredIntro = "They are accepted so that Kafka's files and tools work. So are whole groups, such as `zookeeper.*` and `log4j.*`. " +
-	"A value that would decide who gets in [is refused](../guide/security.md#kafkas-settings-that-are-refused). " +
+	"A value that would decide who gets in [is refused](security.md#kafkas-settings-that-are-refused). " +
 	"`holdfast config check FILE` says what becomes of each line of a file, " +
 	"and `holdfast config keys -O json` has their types and defaults."
 
