@@ -218,11 +218,7 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		fmt.Fprintf(out, "Last progress:   %s ago, by a client that is no member, as with assign()\n", units.Millis(ageMs))
 	}
 	fmt.Fprintf(out, "Lag:             %s\n", lagText(g))
-	if g.Type == lag.Consumer {
-		fmt.Fprintf(out, "Protocol:        consumer (KIP-848), group epoch %d\n", g.Epoch)
-	} else {
-		fmt.Fprintln(out, "Protocol:        classic")
-	}
+	fmt.Fprintf(out, "Protocol:        %s\n", protocolText(g))
 	if g.Unread > 0 {
 		fmt.Fprintf(out, "Expired unread:  %s deleted before the group committed that far\n", units.Plural(g.Unread, "offset"))
 	}
@@ -276,6 +272,13 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 		}
 	}
 	return a.printMembers(out, g, wide)
+}
+
+func protocolText(g lag.Group) string {
+	if g.Type == lag.Consumer {
+		return fmt.Sprintf("consumer (KIP-848), group epoch %d", g.Epoch)
+	}
+	return "classic"
 }
 
 // afterLag is the column behind LAG.
