@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"sync"
@@ -27,11 +28,12 @@ func (w *appendWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Writers of the default levels; another level gets a writer of its own.
+// Building a compressor costs far more than compressing a small batch, so each level that a library distinguishes has
+// a pool. A pool grows only with the compressors that are in use at once, and the garbage collector frees idle ones.
 var (
-	gzipWriters = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
-	lz4Writers  = sync.Pool{New: func() any { return newLZ4Writer(0) }}
-	zstdWriters = sync.Pool{New: func() any { return newZstdWriter(0) }}
+	gzipWriters [gzip.BestCompression + 1]sync.Pool
+	lz4Writers  [len(lz4Levels)]sync.Pool
+	zstdWriters [zstd.SpeedBestCompression + 1]sync.Pool
 )
 
 // Compress appends the compressed form of src to dst. It fails only for a codec
@@ -53,15 +55,17 @@ func Compress(dst []byte, c Compression, src []byte) ([]byte, error) {
 }
 
 func appendGzip(dst []byte, level int, src []byte) ([]byte, error) {
-	if level != 0 {
-		w, err := gzip.NewWriterLevel(nil, level)
-		if err != nil {
-			return dst, fmt.Errorf("compress with gzip level %d: %w", level, err)
-		}
-		return writeAll(dst, w, src), nil
+	if level < gzip.DefaultCompression || level > gzip.BestCompression {
+		return dst, fmt.Errorf("compress with gzip level %d: the level must be from -1 to 9", level)
 	}
-	w := gzipWriters.Get().(*gzip.Writer)
-	defer gzipWriters.Put(w)
+	pool := &gzipWriters[max(level, 0)]
+	w, ok := pool.Get().(*gzip.Writer)
+	if !ok {
+		var err error
+		w, err = gzip.NewWriterLevel(nil, cmp.Or(level, gzip.DefaultCompression))
+		invariant.Check(err == nil, "gzip options: %v", err)
+	}
+	defer pool.Put(w)
 	return writeAll(dst, w, src), nil
 }
 
@@ -84,34 +88,39 @@ func writeAll(dst []byte, w resetWriter, src []byte) []byte {
 	return out.b
 }
 
-// lz4Levels are the writer's levels; higher ones of Kafka mean the last.
-var lz4Levels = [...]lz4.CompressionLevel{lz4.Fast, lz4.Level1, lz4.Level2, lz4.Level3, lz4.Level4,
+// lz4DefaultLevel is the default of compression.lz4.level. Kafka uses the fast compressor for this level, and the
+// high-compression one for all others, even for lower ones.
+const lz4DefaultLevel = 9
+
+// lz4Levels are the writer's levels; higher ones of Kafka mean the last. CCompatFast is the algorithm of Kafka's
+// fast compressor.
+var lz4Levels = [...]lz4.CompressionLevel{lz4.CCompatFast, lz4.Level1, lz4.Level2, lz4.Level3, lz4.Level4,
 	lz4.Level5, lz4.Level6, lz4.Level7, lz4.Level8, lz4.Level9}
 
 // newLZ4Writer makes frames as Java clients do: 64 KiB independent blocks and
 // no checksums but the header's, because the batch has its own.
-func newLZ4Writer(level int) *lz4.Writer {
+func newLZ4Writer(level lz4.CompressionLevel) *lz4.Writer {
 	w := lz4.NewWriter(nil)
 	err := w.Apply(lz4.BlockSizeOption(lz4.Block64Kb), lz4.ChecksumOption(false), lz4.ConcurrencyOption(1),
-		lz4.CompressionLevelOption(lz4Levels[min(max(level, 0), len(lz4Levels)-1)]))
+		lz4.CompressionLevelOption(level))
 	invariant.Check(err == nil, "lz4 options: %v", err)
 	return w
 }
 
 func appendLZ4(dst []byte, level int, src []byte) []byte {
-	if level != 0 {
-		return writeAll(dst, newLZ4Writer(level), src)
+	if level == lz4DefaultLevel {
+		level = 0
 	}
-	w := lz4Writers.Get().(*lz4.Writer)
-	defer lz4Writers.Put(w)
+	level = min(max(level, 0), len(lz4Levels)-1)
+	w, ok := lz4Writers[level].Get().(*lz4.Writer)
+	if !ok {
+		w = newLZ4Writer(lz4Levels[level])
+	}
+	defer lz4Writers[level].Put(w)
 	return writeAll(dst, w, src)
 }
 
-func newZstdWriter(level int) *zstd.Encoder {
-	speed := zstd.SpeedDefault
-	if level != 0 {
-		speed = zstd.EncoderLevelFromZstd(level)
-	}
+func newZstdWriter(speed zstd.EncoderLevel) *zstd.Encoder {
 	w, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(speed),
 		zstd.WithWindowSize(zstdWindowMax/2), zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
 	invariant.Check(err == nil, "zstd options: %v", err)
@@ -119,10 +128,14 @@ func newZstdWriter(level int) *zstd.Encoder {
 }
 
 func appendZstd(dst []byte, level int, src []byte) []byte {
+	speed := zstd.SpeedDefault
 	if level != 0 {
-		return newZstdWriter(level).EncodeAll(src, dst)
+		speed = zstd.EncoderLevelFromZstd(level)
 	}
-	w := zstdWriters.Get().(*zstd.Encoder)
-	defer zstdWriters.Put(w)
+	w, ok := zstdWriters[speed].Get().(*zstd.Encoder)
+	if !ok {
+		w = newZstdWriter(speed)
+	}
+	defer zstdWriters[speed].Put(w)
 	return w.EncodeAll(src, dst)
 }

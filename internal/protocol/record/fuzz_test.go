@@ -141,7 +141,7 @@ func FuzzCompress(f *testing.F) {
 		c := record.Compression{Codec: record.Codec(codec % 5), Level: int(level)}
 		out, err := record.Compress(nil, c, b)
 		if err != nil {
-			if c.Codec == record.Gzip && (level < -3 || level > 9) {
+			if c.Codec == record.Gzip && (level < -1 || level > 9) {
 				return
 			}
 			t.Fatalf("%+v: %v", c, err)

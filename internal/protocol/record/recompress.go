@@ -1,6 +1,25 @@
 package record
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"slices"
+	"sync"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// recompressBuffers holds the intermediate results of Recompress, so that only the new batch is allocated.
+type recompressBuffers struct{ plain, compressed []byte }
+
+// recompressKeepMax is the largest total size of buffers that go back to the pool.
+const recompressKeepMax = 4 << 20
+
+var recompressPool = sync.Pool{New: func() any { return new(recompressBuffers) }}
+
+func (b *recompressBuffers) release() {
+	if cap(b.plain)+cap(b.compressed) <= recompressKeepMax {
+		recompressPool.Put(b)
+	}
+}
 
 // Recompress gives the batch that ValidateProduce accepted, with header h, the
 // codec of a topic whose compression.type names one. A batch that already has
@@ -12,17 +31,23 @@ func Recompress(b []byte, h Header, c Compression, r Rules) ([]byte, Header, err
 	if from == c.Codec {
 		return b, h, nil
 	}
+	buffers := recompressPool.Get().(*recompressBuffers)
+	defer buffers.release()
+	var err error
 	records := b[HeaderSize:]
 	if from != None {
-		var err error
-		if records, err = Decompress(nil, from, records, r.maxDecompressed()); err != nil {
+		if buffers.plain, err = Decompress(buffers.plain[:0], from, records, r.maxDecompressed()); err != nil {
 			return nil, Header{}, rejectRecords(err)
 		}
+		records = buffers.plain
 	}
-	out, err := Compress(make([]byte, HeaderSize, HeaderSize+len(records)), c, records)
-	if err != nil {
-		return nil, Header{}, reject(kafka.ErrUnsupportedCompressionType, "%v", err)
+	if c.Codec != None {
+		if buffers.compressed, err = Compress(buffers.compressed[:0], c, records); err != nil {
+			return nil, Header{}, reject(kafka.ErrUnsupportedCompressionType, "%v", err)
+		}
+		records = buffers.compressed
 	}
+	out := slices.Concat(b[:HeaderSize], records)
 	h.Attributes = h.Attributes&^attrCodecMask | Attributes(c.Codec)
 	h = seal(out, h)
 	if r.MaxBytes > 0 && h.Size() > r.MaxBytes {

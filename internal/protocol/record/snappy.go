@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/golang/snappy"
 	"github.com/klauspost/compress/s2"
 )
 
@@ -62,7 +63,19 @@ func (d *snappyDecoder) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if err := d.decode(block); err != nil {
+		size, err := snappySize(block)
+		if err != nil {
+			return 0, err
+		}
+		if d.limit -= size; d.limit < 0 {
+			return 0, ErrTooLarge
+		}
+		if 0 < size && size <= len(p) {
+			out, err := decodeSnappy(p, block)
+			return len(out), err
+		}
+		d.pos = 0
+		if d.buf, err = decodeSnappy(d.buf[:cap(d.buf)], block); err != nil {
 			return 0, err
 		}
 	}
@@ -97,89 +110,27 @@ func (d *snappyDecoder) next() ([]byte, error) {
 	return block, nil
 }
 
-// decode fills buf from one block whose true size was established first.
-func (d *snappyDecoder) decode(block []byte) error {
-	size, err := snappySize(block)
+// decodeSnappy decodes one block into dst, or into a new slice if dst is too short. It does not use package s2, whose
+// decoder accepts extensions (a copy at distance 0) that clients cannot read.
+func decodeSnappy(dst, block []byte) ([]byte, error) {
+	out, err := snappy.Decode(dst, block)
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("%w: %v", ErrCompression, err)
 	}
-	if size > d.limit {
-		return ErrTooLarge
-	}
-	d.limit -= size
-	if cap(d.buf) < size {
-		d.buf = make([]byte, size)
-	}
-	d.pos = 0
-	d.buf, err = s2.Decode(d.buf[:cap(d.buf)], block)
-	if err != nil {
-		d.buf = nil
-		return fmt.Errorf("snappy: %w: %v", ErrCompression, err)
-	}
-	return nil
+	return out, nil
 }
 
-// snappySize walks the tags of a snappy block and returns its decoded size. It
-// is there for two lies: a declared size that the tags do not fulfil, and the
-// S2 extensions (a copy at distance 0), which our decoder would read and
-// clients would not.
-func snappySize(b []byte) (int, error) {
-	declared, p := binary.Uvarint(b)
-	if p <= 0 || declared > 1<<31-1 {
+// snappySize returns the decoded size that a block declares. It refuses a size that no block of this length can reach,
+// so that a false size allocates no more than a true one could. The densest element is a copy of 64 bytes in 3 bytes.
+func snappySize(block []byte) (int, error) {
+	declared, n := binary.Uvarint(block)
+	if n <= 0 || n > binary.MaxVarintLen32 || declared > 1<<31-1 {
 		return 0, fmt.Errorf("snappy: no block size: %w", ErrCompression)
 	}
-	size := 0
-	for p < len(b) {
-		literal, length, distance, next := snappyTag(b, p)
-		if next > len(b) || (!literal && (distance == 0 || distance > size)) {
-			return 0, fmt.Errorf("snappy: bad tag at %d: %w", p, ErrCompression)
-		}
-		p = next
-		size += length
+	if 3*declared > 64*uint64(len(block)) {
+		return 0, fmt.Errorf("snappy: %d bytes declared in a block of %d: %w", declared, len(block), ErrCompression)
 	}
-	if uint64(size) != declared {
-		return 0, fmt.Errorf("snappy: %d bytes declared, %d encoded: %w", declared, size, ErrCompression)
-	}
-	return size, nil
-}
-
-// snappyTag reads the tag at p: a literal or a copy, the bytes that it stands
-// for, a copy's distance, and the position of the next tag, which is beyond b
-// where the tag does not fit.
-func snappyTag(b []byte, p int) (literal bool, length, distance, next int) {
-	tag := b[p]
-	rest := b[p+1:]
-	beyond := len(b) + 1
-	switch tag & 3 {
-	case 0:
-		length = int(tag >> 2)
-		extra := max(0, length-59)
-		if len(rest) < extra {
-			return true, 0, 0, beyond
-		}
-		if extra > 0 {
-			length = 0
-			for i := extra - 1; i >= 0; i-- {
-				length = length<<8 | int(rest[i])
-			}
-		}
-		length++
-		return true, length, 0, p + 1 + extra + length
-	case 1:
-		if len(rest) < 1 {
-			return false, 0, 0, beyond
-		}
-		return false, 4 + int(tag>>2&7), int(tag>>5)<<8 | int(rest[0]), p + 2
-	case 2:
-		if len(rest) < 2 {
-			return false, 0, 0, beyond
-		}
-		return false, 1 + int(tag>>2), int(binary.LittleEndian.Uint16(rest)), p + 3
-	}
-	if len(rest) < 4 {
-		return false, 0, 0, beyond
-	}
-	return false, 1 + int(tag>>2), int(binary.LittleEndian.Uint32(rest)), p + 5
+	return int(declared), nil
 }
 
 // appendSnappy appends src in xerial frames.
