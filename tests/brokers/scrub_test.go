@@ -280,6 +280,13 @@ func TestRead_ReportsRotInTheOpenSegment(t *testing.T) {
 		if err := produceOne(c, "t", "behind it"); err != nil {
 			t.Fatal(err)
 		}
+		socket, err := r.world.Network.Host("consumer").Dial("broker:9092", time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, isComplete := fetchHistory(t, socket, "t"); isComplete {
+			t.Error("the response that meets the corruption first does not close its connection")
+		}
 		var codes []kafka.ErrorCode
 		for offset := range int64(11) {
 			codes = append(codes, r.fetchCode(c, "t", offset))

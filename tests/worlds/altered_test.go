@@ -20,7 +20,8 @@ func alterRecord(w *world, b faultTarget) func() {
 	w.mu.Lock()
 	s := w.streams[slices.IndexFunc(w.streams, func(s *stream) bool { return s.topic == "orders" })]
 	w.mu.Unlock()
-	s.writeRecords(60, b.dice) // Write enough records, because the first few stay buffered in the broker's memory.
+	// The first few records stay buffered in the broker's memory. With 600, the broker verifies the response while it sends it.
+	s.writeRecords([]int32{60, 600}[b.dice.IntN(2)], b.dice)
 	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	t, err := w.main.describe(ctx, s.topic)

@@ -41,6 +41,8 @@ type ReadRequest struct {
 	// Again: the records are verified first. The reader has got them before, and asks again, as
 	// somebody does who met a wrong checksum.
 	Again bool
+	// MayDefer allows a Range that the caller has yet to verify; see log.Log.ReadDeferred.
+	MayDefer bool
 	// Mends: the records are to replace another replica's, with all that belongs to them.
 	Mends bool
 	// Archives: they are for a backup, which counts as no reader's traffic. It needs what Mends brings.
@@ -222,6 +224,8 @@ func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult)
 	read := p.log.Read
 	if r.Again || r.Mends {
 		read = p.log.ReadVerified
+	} else if r.MayDefer {
+		read = p.log.ReadDeferred
 	}
 	rng, err := read(r.From, bound, r.MaxBytes, r.MinOne)
 	if err == nil && r.Replica == kafka.NoBroker && !r.Archives {

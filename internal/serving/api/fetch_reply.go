@@ -126,7 +126,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
-			Again: again, Mends: f.mends(), Consumer: f.evicted}
+			Again: again, Mends: f.mends(), Consumer: f.evicted, MayDefer: !f.reader.isReplica()}
 		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
@@ -334,8 +334,8 @@ func (b *building) records(res partition.ReadResult, sealed bool) {
 		}
 		return
 	}
-	if sealed || n > copyBelow || b.copied+n > copyTotal {
-		b.reply.place(FilePart{Source: res.Range.Source, Position: res.Range.Position, Length: res.Range.Length, Waited: res.Range.Waited})
+	if rng := res.Range; sealed || rng.Deferred != nil || n > copyBelow || b.copied+n > copyTotal {
+		b.reply.place(FilePart{Source: rng.Source, Position: rng.Position, Length: rng.Length, Waited: rng.Waited, deferred: rng.Deferred})
 		return
 	}
 	b.copied += n

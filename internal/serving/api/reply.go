@@ -35,6 +35,24 @@ type FilePart struct {
 	Waited   time.Duration // as in log.Range
 	Position int64
 	Length   int64
+	deferred *log.Deferred // as in log.Range
+}
+
+// sendVerified passes the part to `send`. If its verification was deferred, it verifies and passes one piece at a time.
+func (p FilePart) sendVerified(send func(FilePart) error) error {
+	if p.deferred == nil {
+		return send(p)
+	}
+	for at := p.Position; ; {
+		n, waited, err := p.deferred.Next()
+		if n == 0 {
+			return err
+		}
+		if err := send(FilePart{Source: p.Source, Position: at, Length: n, Waited: waited}); err != nil {
+			return err
+		}
+		at += n
+	}
 }
 
 // placedFile is a file part that follows the first at bytes of the buffer.
@@ -144,7 +162,7 @@ func (r *Reply) Seal() int64 {
 func (r *Reply) Bytes() []byte { return r.buf }
 
 // Each walks the reply in order: more for bytes that something follows, file for
-// ranges, last for the bytes at the end.
+// verified ranges, last for the bytes at the end.
 func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
 	if r.shared != nil {
 		return r.eachShared(more, last)
@@ -160,7 +178,7 @@ func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last fu
 		var err error
 		switch {
 		case f.evicted == nil:
-			err = file(f.part)
+			err = f.part.sendVerified(file)
 		case i == len(r.files)-1 && from == len(r.buf):
 			err = sendEvicted(f.evicted, more, last)
 		default:

@@ -109,6 +109,7 @@
 //	empty.go       what consumers get of batches without records
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since
+//	deferred.go    ReadDeferred: verifying a range while it is sent
 //	prove.go       verifying batches where no sidecar vouches for them
 //	batch_reader.go  reading those batches with few copies and system calls
 //	extents.go     the closed segments

@@ -20,6 +20,9 @@ import (
 // The result ends with a record, and before any two consecutive empty batches, because one client mistakes the
 // second for a record.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
+	if rng.Deferred != nil { // ReadDeferred has found nothing to adjust.
+		return rng
+	}
 	for compacted := l.CompactionState().SupersedeEnd; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
 		err := rng.skipEmpty(from, rng.Base < compacted || l.settings().HasFillers)
 		if !rng.Hollow || err != nil { // after an error, the code that sends the range detects the corruption

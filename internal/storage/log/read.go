@@ -22,17 +22,26 @@ type Range struct {
 	// Cold: the bytes were probably not in memory, and Waited is how long it took to read and verify them.
 	Cold   bool
 	Waited time.Duration
+	// Deferred is set if the range is not verified yet. Only ReadDeferred sets it.
+	Deferred *Deferred
 	// Hollow: it is one batch, without a record that was asked for. Only PassEmpty says so.
 	Hollow        bool
 	sparse        bool // a batch may have offsets without a record
 	transactional bool // a batch may belong to a transaction
 }
 
+// readRequest holds the arguments of Read or ReadDeferred.
+type readRequest struct {
+	from, upTo       kafka.Offset
+	maxBytes         int64
+	minOne, mayDefer bool
+}
+
 // reading is one Read: what it saw of the log when it began.
 type reading struct {
-	l    *Log
-	s    *Segment
-	from kafka.Offset
+	l *Log
+	s *Segment
+	readRequest
 	// The batches that may be read end at or below bound.
 	bound         kafka.Offset
 	size, skip    int64        // of the segment
@@ -51,6 +60,8 @@ type reading struct {
 	swept    bool // somebody reads the history of the log
 	sweeping bool // this read does
 	sweep    coldReader
+	// prefetches is true if cold bytes are loaded in small pieces, because producers share the disk.
+	prefetches bool
 }
 
 // Read returns the whole batches of one segment in [the batch that holds from,
@@ -62,10 +73,15 @@ type reading struct {
 // from below Start or above End is ErrOffsetOutOfRange. *CorruptionError: stored
 // bytes are wrong; they are not returned.
 func (l *Log) Read(from, upTo kafka.Offset, maxBytes int, minOne bool) (Range, error) {
+	return l.read(readRequest{from: from, upTo: upTo, maxBytes: int64(maxBytes), minOne: minOne})
+}
+
+func (l *Log) read(q readRequest) (Range, error) {
+	q.maxBytes = max(q.maxBytes, 0)
 	for looks := 0; ; {
-		rng, again, err := l.tryRead(from, upTo, maxBytes, minOne)
-		if !again && err == nil && rng.Source == nil && minOne {
-			err = l.proveNext(from, upTo)
+		rng, again, err := l.tryRead(q)
+		if !again && err == nil && rng.Source == nil && q.minOne {
+			err = l.proveNext(q.from, q.upTo)
 		}
 		switch {
 		case again:
@@ -77,7 +93,7 @@ func (l *Log) Read(from, upTo kafka.Offset, maxBytes int, minOne bool) (Range, e
 			continue
 		}
 		if sound := soundBefore(rng, err); sound > 0 {
-			less, again, _ := l.tryRead(from, upTo, int(sound), false)
+			less, again, _ := l.tryRead(readRequest{from: q.from, upTo: q.upTo, maxBytes: sound})
 			if again {
 				continue
 			}
@@ -85,50 +101,61 @@ func (l *Log) Read(from, upTo kafka.Offset, maxBytes int, minOne bool) (Range, e
 				return less, nil
 			}
 		}
-		return Range{Base: from, End: from}, err
+		return Range{Base: q.from, End: q.from}, err
 	}
 }
 
 // tryRead is one attempt of Read. again says that the log was cut underneath it,
 // so that what it found to be wrong means nothing; cuts are rare, so that Read
 // ends. With an error the range is what would have been returned.
-func (l *Log) tryRead(from, upTo kafka.Offset, maxBytes int, minOne bool) (rng Range, again bool, err error) {
-	r, err := l.beginRead(from, upTo)
+func (l *Log) tryRead(q readRequest) (rng Range, again bool, err error) {
+	r, err := l.beginRead(q)
 	if err != nil || r.s == nil {
-		return Range{Base: from, End: from}, false, err
+		return Range{Base: q.from, End: q.from}, false, err
 	}
 	if err = r.avoidWounds(); err == nil {
-		rng, err = r.read(int64(max(maxBytes, 0)), minOne)
+		rng, err = r.read()
 	}
-	if err == nil {
-		err = r.check(&rng)
+	isDeferred := err == nil && r.shouldDefer(rng)
+	if err == nil && !isDeferred {
+		err = r.check(&rng, r.walked, r.checkedEnd(rng))
 	}
 	if err != nil || rng.Length == 0 {
 		again = err != nil && r.outlived()
 		err = outdated(r.s, err)
 		r.s.Release()
 		if err == nil {
-			rng = Range{Base: from, End: from}
+			rng = Range{Base: q.from, End: q.from}
 		}
 		return rng, again, err
 	}
-	r.remember(rng)
+	r.rememberColdReader(rng.End)
+	if isDeferred {
+		rng.Deferred = &Deferred{read: r, rng: rng, verified: rng.Position}
+	} else {
+		r.rememberEnd(rng)
+	}
 	rng.Source, rng.sparse, rng.transactional = r.s, r.sparse, r.transactional
 	return rng, false, nil
 }
 
-// check has a range in memory, and verified. Where nothing is returned, the header that said so is looked at, too.
-func (r *reading) check(rng *Range) error {
-	to := max(rng.Position+max(rng.Length, 1), r.walked+1, r.ended+1)
-	if rng.Length == 0 || rng.Position >= r.sweep.coldTo {
-		return r.l.checkRead(r.s, r.walked, to)
+// checkedEnd returns the position up to which bytes must be verified for a range. That includes the header which said
+// where the range ends, or that it is empty.
+func (r *reading) checkedEnd(rng Range) int64 {
+	return max(rng.Position+max(rng.Length, 1), r.walked+1, r.ended+1)
+}
+
+// check loads a range, verifies the bytes [from, to) around it, and sets rng.Waited.
+func (r *reading) check(rng *Range, from, to int64) error {
+	if !rng.Cold {
+		return r.l.checkRead(r.s, from, to)
 	}
 	began := r.l.clock.Now()
-	if r.sharesDisk(began) {
+	if r.prefetches {
 		r.s.prefetch(rng.Position, rng.Length)
 	}
-	err := r.l.checkRead(r.s, r.walked, to) // it may wait for the next batch
-	rng.Cold, rng.Waited = true, r.l.clock.Since(began)
+	err := r.l.checkRead(r.s, from, to) // it may wait for the next batch
+	rng.Waited = r.l.clock.Since(began)
 	return err
 }
 
@@ -156,7 +183,8 @@ func (l *Log) cutSince(cuts int) bool {
 
 // beginRead picks the segment and retains it, in the same moment in which it
 // looks at the log's end: a cut that comes later sees the holder.
-func (l *Log) beginRead(from, upTo kafka.Offset) (reading, error) {
+func (l *Log) beginRead(q readRequest) (reading, error) {
+	from := q.from
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.closed {
@@ -165,13 +193,13 @@ func (l *Log) beginRead(from, upTo kafka.Offset) (reading, error) {
 	if from < l.mu.start || from > l.mu.end {
 		return reading{}, fmt.Errorf("read log %s at %d, which holds [%d, %d): %w", l.dir, from, l.mu.start, l.mu.end, ErrOffsetOutOfRange)
 	}
-	bound := min(upTo, l.mu.end)
+	bound := min(q.upTo, l.mu.end)
 	if from >= bound {
 		return reading{}, nil
 	}
 	s := floorSegment(l.mu.segments, from)
 	s.Retain()
-	return reading{l: l, s: s, from: from, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
+	return reading{l: l, s: s, readRequest: q, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
 		cuts: l.mu.cuts, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s),
 		swept: len(l.mu.cursors.sweeps) > 0}, nil
 }
@@ -190,34 +218,48 @@ func floorSegment(segments []*Segment, offset kafka.Offset) *Segment {
 	return segments[lo]
 }
 
-func (r *reading) read(maxBytes int64, minOne bool) (Range, error) {
-	rng := Range{Base: r.from, End: r.from}
+func (r *reading) read() (Range, error) {
 	start, base, err := r.first()
 	if err != nil {
-		return rng, err
+		return Range{Base: r.from, End: r.from}, err
 	}
-	r.enter(start, maxBytes)
-	stop, end, known := r.last()
-	if known && stop-start <= maxBytes {
-		rng = Range{Position: start, Length: stop - start, Base: base, End: end}
-	} else if rng, err = r.cut(start, base, stop, maxBytes, minOne); err != nil {
-		return rng, err
-	}
-	return rng, nil
+	r.enter(start, r.maxBytes)
+	rng, err := r.rangeFrom(start, base)
+	rng.Cold = rng.Length > 0 && rng.Position < r.sweep.coldTo
+	r.prefetches = rng.Cold && r.sharesDisk(r.l.clock.Now())
+	return rng, err
 }
 
-// remember notes where the read ended, unless the log was cut since it began:
+// rangeFrom returns the requested range, given the position and the base offset of its first batch.
+func (r *reading) rangeFrom(start int64, base kafka.Offset) (Range, error) {
+	stop, end, known := r.last()
+	if known && stop-start <= r.maxBytes {
+		return Range{Position: start, Length: stop - start, Base: base, End: end}, nil
+	}
+	return r.cut(start, base, stop, r.maxBytes, r.minOne)
+}
+
+// rememberEnd notes where the read ended, unless the log was cut since it began:
 // the place would be one of bytes that are gone. The range was checked: rot in a
 // header could send the next reader past records that are right.
-func (r *reading) remember(rng Range) {
+func (r *reading) rememberEnd(rng Range) {
 	p := place{offset: rng.End, base: r.s.base, position: rng.Position + rng.Length}
 	r.l.mu.Lock()
 	if r.l.mu.cuts == r.cuts {
 		r.l.mu.cursors.add(p)
-		if r.sweeping {
-			r.sweep.next = rng.End
-			r.l.mu.cursors.sweeps.add(r.sweep)
-		}
+	}
+	r.l.mu.Unlock()
+}
+
+// rememberColdReader notes the offset at which a reader of old data will continue.
+func (r *reading) rememberColdReader(next kafka.Offset) {
+	if !r.sweeping {
+		return
+	}
+	r.l.mu.Lock()
+	if r.l.mu.cuts == r.cuts {
+		r.sweep.next = next
+		r.l.mu.cursors.sweeps.add(r.sweep)
 	}
 	r.l.mu.Unlock()
 }

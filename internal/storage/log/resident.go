@@ -118,7 +118,7 @@ func (s *Segment) Confirm(position, length int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if end > s.size {
+	if end > s.size || position < s.skip { // verifyDoubted leaves out both kinds of bytes.
 		return fmt.Errorf("send segment %s, which was cut meanwhile: %w", s.name, ErrOffsetOutOfRange)
 	}
 	return nil

@@ -67,11 +67,11 @@ func TestReview_StaleCursorAfterACut(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	r, err := l.beginRead(0, 2) // a reader has begun ...
+	r, err := l.beginRead(readRequest{from: 0, upTo: 2}) // a reader has begun ...
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What read computes; it is interrupted before its last step, remember.
+	// What read computes; it is interrupted before its last step, rememberEnd.
 	start, base, err := r.first()
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func TestReview_StaleCursorAfterACut(t *testing.T) {
 	if err := l.TruncateSuffix(0); err != nil { // ... the log is cut ...
 		t.Fatal(err)
 	}
-	r.remember(Range{Length: stop, End: end}) // ... and the reader goes on
+	r.rememberEnd(Range{Length: stop, End: end}) // ... and the reader goes on
 	r.s.Release()
 	for range 100 {
 		if err := reviewAppend(t, l, 100); err != nil {
@@ -185,7 +185,7 @@ func TestReview_CursorOfAReplacement(t *testing.T) {
 	if _, err := l.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
-	r, err := l.beginRead(3, 5) // a reader has begun ...
+	r, err := l.beginRead(readRequest{from: 3, upTo: 5, maxBytes: 1 << 20, minOne: true}) // a reader has begun ...
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,7 +201,7 @@ func TestReview_CursorOfAReplacement(t *testing.T) {
 	l.mu.Lock()
 	l.mu.cursors.add(place{offset: 3, base: 0, position: 61}) // ... another one reads the new one ...
 	l.mu.Unlock()
-	if got, err := r.read(1<<20, true); err != nil || got.Position != want { // ... and the first goes on
+	if got, err := r.read(); err != nil || got.Position != want { // ... and the first goes on
 		t.Errorf("read at 3 gives %+v, %v, want position %d", got, err, want)
 	}
 }

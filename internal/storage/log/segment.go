@@ -40,6 +40,9 @@ type Segment struct {
 	position writePosition
 	wounds   atomic.Pointer[[]Wound] // known ones, ascending; replaced as a whole under Log.mu, nil without any
 	trust    trust
+	// failedLate is true once a Deferred has failed. All later reads verify first, so that lasting damage is an error of
+	// one partition, and closes no further connections.
+	failedLate atomic.Bool
 
 	handle struct {
 		sync.Mutex // a leaf; no I/O happens under it, but closing a file that nobody syncs

@@ -132,7 +132,7 @@ func (l *Log) Verify(from kafka.Offset, maxBytes int) (next kafka.Offset, err er
 // it is below upTo: a wrong header may say that it ends behind that, and a reader would wait
 // for ever.
 func (l *Log) proveNext(from, upTo kafka.Offset) error {
-	r, err := l.beginRead(from, upTo)
+	r, err := l.beginRead(readRequest{from: from, upTo: upTo})
 	if err != nil || r.s == nil {
 		return err
 	}
