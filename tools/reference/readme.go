@@ -54,6 +54,7 @@ const (
 	rateConditions = " Rates are medians of rounds of at least 30 s, with a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
 		"for each broker. Only Holdfast encrypts replication, and each Kafka broker has a heap of 1 GB."
 	coldKafka = " Kafka's speed had not levelled off, so a longer warm-up might raise it."
+	bestRound = " Kafka's rates are therefore those of its best round."
 	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"
 )
 
@@ -107,6 +108,9 @@ func readmeFigures(performance, proof string) (string, error) {
 	}
 	if strings.Contains(performance, "Kafka had not levelled off") {
 		text += coldKafka
+	}
+	if strings.Contains(performance, "so its best round counts") {
+		text += bestRound
 	}
 	text += failover
 	for _, f := range provenFigures {

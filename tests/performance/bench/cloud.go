@@ -36,11 +36,21 @@ func cloudRows() []row {
 	}
 	large := rate("cloud1m", "writes in batches of 1 MB", 6, strings.Fields("prod -size 1024 -batch 1000000 -linger 5ms"))
 	large.plot = throughputPlot
+	likeJavaWith := func(name, title string, args ...string) row {
+		return rate(name, "writes in batches of 16 KB "+title, 6, slices.Concat(likeJava, args))
+	}
+	lz4 := likeJavaWith("cloudlz4", "with lz4", "-codec", "lz4")
+	lz4.figures[1].floors = floors{3: {most("kafka", 0.75)}}
+	topicZstd := likeJavaWith("cloudtopiczstd", "that the broker compresses with zstd")
+	topicZstd.topicCodec, topicZstd.figures[1].floors = "zstd", floors{3: {most("kafka", 1)}}
+	groups := likeJavaWith("cloudtls3", "with TLS and three consumer groups", "-groups", "3")
+	groups.tls, groups.figures = true, append(groups.figures, figure{readLabel, "read", "", floors{3: {least("kafka", 1)}}})
 	rows := []row{
 		large,
 		rate("cloud16k100", "writes in batches of 16 KB", 100, likeJava),
 		rate("cloud16k6", "writes in batches of 16 KB", 6, likeJava),
 		rate("cloud16k1", "writes in batches of 16 KB", 1, likeJava),
+		lz4, likeJavaWith("cloudzstd", "with zstd", "-codec", "zstd"), topicZstd, groups,
 		latency("cloudlat1k", "1,000", 6),
 		latency("cloudlat10k", "10,000", 100),
 	}

@@ -42,7 +42,10 @@ func everydayRows() []row {
 	for i := range rows {
 		rows[i].brokers, rows[i].partitions, rows[i].systems = []int{3}, 6, withLimit
 	}
-	return rows
+	return append(rows,
+		row{name: "sync500", title: "500 producers write records of 100 B to 500 partitions, and wait for each acknowledgement",
+			brokers: []int{3}, partitions: 500, systems: defaults, args: strings.Fields("sync -clients 500 -size 100 -warm 5s"),
+			figures: []figure{{"requests/s", "req/s", "", noLower}, {"CPU µs per request", "brokerCPUus/req", "", noHigher}}})
 }
 
 // rereadRecords is the number of 1 KiB records that the second-reader benchmark reads. They fit into the page

@@ -20,6 +20,7 @@ const (
 // The labels of the throughput figures on cloud volumes.
 const (
 	rateLabel     = "MB/s"
+	readLabel     = "MB/s read by all groups"
 	cpuLabel      = "CPU seconds per GB"
 	memoryLabel   = "memory, MB"
 	compilerLabel = "cores used by JIT compilers"
@@ -30,6 +31,9 @@ var headlines = []struct{ load, row string }{
 	{"batches of 1 MB to 6 partitions", "cloud1m"},
 	{"batches of 16 KB to 100 partitions", "cloud16k100"},
 	{"batches of 16 KB to 1 partition", "cloud16k1"},
+	{"batches of 16 KB with lz4", "cloudlz4"},
+	{"batches of 16 KB with zstd", "cloudzstd"},
+	{"batches of 16 KB with TLS and three consumer groups", "cloudtls3"},
 }
 
 // frontTable formats the generated part of the summary page.

@@ -4,7 +4,7 @@
 // The first rows are loaded by Kafka's own tools and by kcat (clients.go), the others by kbench.
 // It replaces the rows that it has measured in docs/reference/performance*.md, and the plot in
 // docs/reference/plots, and writes everything that it measured to bin/bench. Figures of a single block, and those of
-// a Kafka that had not levelled off, are only there.
+// a Kafka whose warm-up was cut short, are only there.
 //
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
@@ -76,7 +76,7 @@ func main() {
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
 	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; the other clients' runs are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
-	flag.DurationVar(&o.warm, "warm", 15*time.Minute, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
+	flag.DurationVar(&o.warm, "warm", warmMax, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
 	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the page with the tables lies beside it")

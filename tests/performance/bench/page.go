@@ -198,15 +198,14 @@ func columns(brokers int, r row) []*system {
 }
 
 // isReliable reports whether a system's result in a benchmark is reliable enough for the manual. A single round is
-// too noisy. Apache Kafka must also be fully warmed up, or the comparison would favor Holdfast. The warm-up does
-// not monitor Kafka's coordinators, or the brokers that a benchmark starts for itself.
+// too noisy. Apache Kafka must also be fully warmed up, or the comparison would favor Holdfast.
 func (r *report) isReliable(row row, s *system) bool {
 	rounds := len(r.got[row.name][s.name])
 	// These benchmarks store one measurement, which is already the median of several rounds.
 	if rounds > 0 && (row.idle || row.console) {
 		rounds = r.o.blocks
 	}
-	warm := row.starts || (r.f.levelled || r.o.warmFixed) && !row.alone() && row.coordinated == nil
+	warm := row.starts || (r.f.levelled || r.f.warmTime >= warmMax || r.o.warmFixed) && row.isWarmedUp()
 	return rounds > 1 && (s.maker != apacheKafka || warm)
 }
 
@@ -224,7 +223,11 @@ func (r *report) entry(row row) *entry {
 		l := line{label: strings.TrimSuffix(fig.title+", "+unit, ", "), cells: map[string]string{}}
 		for _, s := range columns(r.f.brokers, row) {
 			if values := r.values(row, fig, s.name); len(values) > 0 && r.isReliable(row, s) {
-				l.cells[s.title] = withRange(values, scale)
+				shown, isBest := r.bestRound(row, fig, s.name)
+				if !isBest {
+					shown = median(values)
+				}
+				l.cells[s.title] = withRange(shown, values, scale)
 			}
 		}
 		if len(l.cells) > 0 && !slices.Contains(reportOnly, fig.key) {
@@ -237,9 +240,9 @@ func (r *report) entry(row row) *entry {
 	return e
 }
 
-// withRange formats the median of the values, followed by their range. All are divided by `scale`.
-func withRange(values []float64, scale float64) string {
-	middle, low, high := plain(median(values)/scale), plain(slices.Min(values)/scale), plain(slices.Max(values)/scale)
+// withRange formats one value, followed by the range of all values. All are divided by `scale`.
+func withRange(shown float64, values []float64, scale float64) string {
+	middle, low, high := plain(shown/scale), plain(slices.Min(values)/scale), plain(slices.Max(values)/scale)
 	if low == high {
 		return middle
 	}

@@ -13,7 +13,7 @@ import (
 // plot describes the chart of a benchmark's per-second values. Charts are only drawn for runs with three brokers.
 type plot struct {
 	file, title, unit string
-	// key names a metric. For each system, the chart shows the round with the median value of that metric.
+	// key names a metric. For each system, the chart shows the round with the median value of that metric, or its bestRound.
 	key string
 }
 
@@ -39,7 +39,11 @@ func (r *report) plots() map[string]string {
 				continue
 			}
 			slices.SortFunc(blocks, func(a, b measurement) int { return cmp.Compare(a.values[row.plot.key], b.values[row.plot.key]) })
-			if m := blocks[len(blocks)/2]; len(m.series) > 0 {
+			m := blocks[len(blocks)/2]
+			if best, counts := r.bestRound(row, figure{key: row.plot.key}, s.name); counts {
+				m = blocks[slices.IndexFunc(blocks, func(m measurement) bool { return m.values[row.plot.key] == best })]
+			}
+			if len(m.series) > 0 {
 				curves, turn = append(curves, curve{s.title, colours[s.name], m.series}), m.turn
 			}
 		}

@@ -117,14 +117,17 @@ func (r *report) ratios(b *strings.Builder) {
 	}
 }
 
-// against is the ratio of ours to theirs in each block that has both.
+// against is the ratio of ours to theirs in each block that has both, or to their bestRound.
 func (r *report) against(row row, fig figure, ours string, fl floor) (ratios []float64) {
+	best, bestCounts := r.bestRound(row, fig, fl.against)
 	for block, m := range r.got[row.name][ours] {
 		if _, has := m.values[fig.key]; !has {
 			continue
 		}
 		if fl.against == "" {
 			ratios = append(ratios, m.values[fig.key])
+		} else if bestCounts && best > 0 {
+			ratios = append(ratios, m.values[fig.key]/best)
 		} else if t, ok := r.got[cmp.Or(fl.inRow, row.name)][fl.against][block]; ok && t.values[fig.key] > 0 {
 			ratios = append(ratios, m.values[fig.key]/t.values[fig.key])
 		}

@@ -27,6 +27,7 @@ type row struct {
 	args       []string // of kbench
 	fill       []string // load before it, on the same topic, or nil
 	systems    []string // none: every one
+	topicCodec string   // the compression.type of its topic, or empty
 	client     *client  // runs instead of kbench
 	figures    []figure
 	leads      bool // the page compares it with the limit broker that has a journal
@@ -66,6 +67,11 @@ type figure struct {
 	key    string // in kbench's line
 	unit   string
 	floors floors
+}
+
+// isRate reports whether a higher value of the figure is better. The other figures are times and costs.
+func (f figure) isRate() bool {
+	return strings.HasSuffix(f.key, "/s") || slices.Contains([]string{"read", "first", "MB/cpu"}, f.key)
 }
 
 type floors map[int][]floor
@@ -133,7 +139,7 @@ func table() []row {
 			partitions: 100, systems: withLimit, args: likeJava,
 			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
 		{name: "prodlz4", title: "write throughput with keys and lz4, 100 partitions", leads: true,
-			partitions: 100, systems: withLimit, args: append(slices.Clone(likeJava), "-keys", "100000", "-lz4"),
+			partitions: 100, systems: withLimit, args: append(slices.Clone(likeJava), "-keys", "100000", "-codec", "lz4"),
 			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
 		{name: "young", title: "write throughput of a newly started cluster, producer batches of 16 KB", leads: true,
 			young: true, partitions: 1, systems: []string{"holdfast"},
@@ -256,7 +262,7 @@ func table() []row {
 			commit: 1000, systems: []string{"holdfast"}, once: true, figures: commitFigures(15, 40)},
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 10000, systems: []string{"holdfast"}, once: true, figures: commitFigures(0, 0)},
-	}, everydayRows(), cloudRows())
+	}, everydayRows(), cloudRows(), []row{equalLinkRow()})
 }
 
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
@@ -422,6 +428,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	if r.rereads {
 		return r.secondReader(ctx, f, s, topic)
 	}
+	if r.history && r.cloud {
+		return r.readOverEqualLink(ctx, f, s, topic)
+	}
 	if r.history {
 		return r.readHistory(ctx, f, s, topic)
 	}
@@ -476,7 +485,7 @@ func (r row) attempt(ctx context.Context, f *field, s *system, topic string) (me
 			loads[i] = s.overTLS(loads[i])
 		}
 	}
-	line, err := f.load(ctx, s, topic, r.partitions, loads...)
+	line, err := f.load(ctx, s.withTopicCodec(r.topicCodec), topic, r.partitions, loads...)
 	if err != nil {
 		return measurement{}, err
 	}

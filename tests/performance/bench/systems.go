@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -78,6 +79,17 @@ func (s *system) overTLS(args []string) []string {
 	return slices.Concat(args, []string{"-addr", s.tls, "-ca", rig.Authority()})
 }
 
+// withTopicCodec returns the system with that compression.type on its topics, unless the codec is empty.
+func (s *system) withTopicCodec(codec string) *system {
+	if codec == "" {
+		return s
+	}
+	changed := *s
+	changed.configs = map[string]string{"compression.type": codec}
+	maps.Copy(changed.configs, s.configs)
+	return &changed
+}
+
 // fatal ends the program where a function of the rigs would end a test.
 type fatal struct{}
 
@@ -97,10 +109,11 @@ type field struct {
 	disks    disks
 	volumes  volumes
 	notShown []string
-	warmed   string    // what became of the warm-up, as a sentence behind another
-	levelled bool      // Kafka has stopped getting faster
-	freed    time.Time // when a load ended last that filled much memory
-	tls      bool      // brokers get a listener with TLS, too
+	warmed   string        // what became of the warm-up, as a sentence behind another
+	levelled bool          // Kafka has stopped getting faster
+	warmTime time.Duration // how long the warm-up took; 0 without one
+	freed    time.Time     // when a load ended last that filled much memory
+	tls      bool          // brokers get a listener with TLS, too
 }
 
 // everybody that is measured with the number of brokers, in the order of the table.

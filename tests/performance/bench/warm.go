@@ -19,6 +19,7 @@ type warmUp struct {
 	tls    bool
 	// partitions replaces warmPartitions if it is not 0.
 	partitions int
+	topicCodec string
 }
 
 // warmPartitions is the partition count of each warm-up topic.
@@ -34,7 +35,7 @@ func (r row) warmUps() []warmUp {
 	case r.alone() || r.args == nil:
 		return nil
 	case r.args[0] == "prod":
-		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls, partitions: r.partitions}}
+		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls, partitions: r.partitions, topicCodec: r.topicCodec}}
 	case r.args[0] == "sync":
 		return []warmUp{{args: "sync -clients 32 -size 1024"}}
 	case slices.Contains(r.args, "-groups"):
@@ -65,6 +66,13 @@ const (
 	warmCoordinatorsMax = 4 * time.Minute
 )
 
+// warmMax is the default limit of the warm-up. After that long, Kafka's figures are published even if it still gains.
+const warmMax = 20 * time.Minute
+
+// isWarmedUp reports whether the warm-up monitors what the benchmark measures. It does not monitor Kafka's coordinators,
+// or the brokers that a benchmark starts for itself.
+func (r row) isWarmedUp() bool { return !r.alone() && r.coordinated == nil }
+
 // hasLevelled reports whether the warm-up has reached a plateau: none of the last three passes was 3 % faster than
 // the best earlier pass.
 func hasLevelled(speeds []float64) bool {
@@ -90,11 +98,35 @@ func (f *field) warm(ctx context.Context, limit time.Duration, rows []row) error
 			speeds = append(speeds, speed)
 		}
 	}
-	f.warmed = fmt.Sprintf(" Kafka had levelled off after a warm-up of %.0f s.", time.Since(began).Seconds())
-	if f.levelled = hasLevelled(speeds); !f.levelled {
-		f.warmed = strings.Replace(f.warmed, "had", "had not", 1)
-	}
+	f.endWarmUp(speeds, time.Since(began))
 	return nil
+}
+
+// endWarmUp records the outcome of a warm-up whose passes had these speeds.
+func (f *field) endWarmUp(speeds []float64, took time.Duration) {
+	f.levelled, f.warmTime = hasLevelled(speeds), took
+	f.warmed = fmt.Sprintf(" Kafka had levelled off after a warm-up of %.0f s.", took.Seconds())
+	if !f.levelled {
+		f.warmed = fmt.Sprintf(" Kafka had not levelled off after a warm-up of %.0f s, so its best round counts for each figure.",
+			took.Seconds())
+	}
+}
+
+// bestRound returns the best value of a figure if the system is a Kafka that had not levelled off. The median would
+// understate such a Kafka.
+func (r *report) bestRound(row row, fig figure, name string) (best float64, counts bool) {
+	isKafka := slices.ContainsFunc(r.f.systems, func(s *system) bool { return s.name == name && s.maker == apacheKafka })
+	stillGains := r.f.warmTime > 0 && !r.f.levelled
+	values := r.values(row, fig, name)
+	switch {
+	case !isKafka || !stillGains || !row.isWarmedUp() || len(values) == 0:
+		return 0, false
+	case fig.key == compilerKey || strings.HasPrefix(fig.key, "disk"): // These describe a round, and have no best value.
+		return 0, false
+	case fig.isRate():
+		return slices.Max(values), true
+	}
+	return slices.Min(values), true
 }
 
 // warmPass runs each workload once, and returns the geometric mean of their speeds, or 0 if the pass is incomplete.
@@ -167,7 +199,7 @@ func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (spe
 		args = s.overTLS(args)
 	}
 	f.freed = time.Time{} // Skip the usual pause before a load, because idle time warms nothing up.
-	line, err := f.load(ctx, s.withRetention(), topic, cmp.Or(w.partitions, warmPartitions), args)
+	line, err := f.load(ctx, s.withRetention().withTopicCodec(w.topicCodec), topic, cmp.Or(w.partitions, warmPartitions), args)
 	values := parse(line).values
 	if p50 := values["produce.p50"]; p50 > 0 {
 		return 1 / p50, err

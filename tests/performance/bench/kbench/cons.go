@@ -25,7 +25,7 @@ func (o options) reader(k int) (*kgo.Client, error) {
 		mine[int32(p)] = kgo.NewOffset().At(0)
 	}
 	return kgo.NewClient(o.with(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: mine}),
-		kgo.FetchMaxBytes(fetchAll), kgo.FetchMaxPartitionBytes(fetchPartition), kgo.FetchMaxWait(fetchWait))...)
+		kgo.FetchMaxBytes(fetchAll), kgo.FetchMaxPartitionBytes(int32(o.partitionBytes)), kgo.FetchMaxWait(fetchWait))...)
 }
 
 // consume reads the topic from its start. With -total the start of the clients counts, too.

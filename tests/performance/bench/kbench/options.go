@@ -22,7 +22,8 @@ import (
 type options struct {
 	addr, topic, pids string
 	ca, disks         string
-	lz4               bool
+	codec             kgo.CompressionCodec
+	partitionBytes    int
 	keys              int
 	create            bool
 	replicas          int
@@ -39,6 +40,11 @@ type options struct {
 	reach             []kgo.Opt
 }
 
+var codecs = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+}
+
 func parseOptions(name string, args []string) (o options, err error) {
 	f := flag.NewFlagSet(name, flag.ExitOnError)
 	f.StringVar(&o.addr, "addr", "127.0.0.1:9092", "HOST:PORT of one or more brokers, separated by commas")
@@ -49,7 +55,8 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.IntVar(&o.partitions, "parts", 6, "partitions of the topic")
 	f.StringVar(&o.pids, "pids", "", "processes whose time and memory are measured, separated by commas")
 	f.StringVar(&o.disks, "disks", "", "block devices whose writes are counted, as /proc/diskstats names them, separated by commas")
-	f.BoolVar(&o.lz4, "lz4", false, "compress batches with lz4")
+	codec := f.String("codec", "none", "compression of the producer's batches: none, gzip, snappy, lz4 or zstd")
+	f.IntVar(&o.partitionBytes, "partition-bytes", fetchPartition, "most bytes of one partition in a response to cons")
 	f.IntVar(&o.keys, "keys", 0, "distinct keys of the records of prod, which choose their partitions; 0: no keys")
 	f.IntVar(&o.clients, "clients", 1, "clients, each with connections of its own")
 	f.IntVar(&o.readers, "readers", 0, "consumers of lat, each of one partition; 0: one of all partitions")
@@ -63,6 +70,10 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.DurationVar(&o.warm, "warm", time.Second, "load before the measurement")
 	f.DurationVar(&o.dur, "dur", 4*time.Second, "length of the measurement")
 	_ = f.Parse(args) // it exits
+	var isKnown bool
+	if o.codec, isKnown = codecs[*codec]; !isKnown {
+		return o, fmt.Errorf("-codec %s: want none, gzip, snappy, lz4 or zstd", *codec)
+	}
 	if o.reach, err = reach(o.addr, o.ca); err != nil {
 		return o, err
 	}
@@ -92,15 +103,11 @@ func reach(addr, ca string) ([]kgo.Opt, error) {
 // with adds to how the brokers are reached.
 func (o options) with(more ...kgo.Opt) []kgo.Opt { return slices.Concat(o.reach, more) }
 
-// producer are the options of a client that writes: acks=all, idempotent, uncompressed without -lz4.
+// producer are the options of a client that writes: acks=all, idempotent, uncompressed without -codec.
 func (o options) producer() []kgo.Opt {
-	codec := kgo.NoCompression()
-	if o.lz4 {
-		codec = kgo.Lz4Compression()
-	}
 	return o.with(
 		kgo.DefaultProduceTopic(o.topic), kgo.ProducerBatchMaxBytes(int32(o.batch)), kgo.ProducerLinger(o.linger),
-		kgo.ProducerBatchCompression(codec), kgo.MaxBufferedRecords(100_000), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(o.codec), kgo.MaxBufferedRecords(100_000), kgo.MetadataMinAge(100*time.Millisecond),
 	)
 }
 
