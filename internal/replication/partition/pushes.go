@@ -52,13 +52,13 @@ type PushOffer struct {
 // single log.
 const PushedMax = 256 << 10
 
-// The leader starts pushing after pushAfter consecutive appends of at most smallBatch bytes, each within pushWithin
+// The leader starts pushing after pushAfter consecutive appends of at most smallBatch bytes, each within PushWithin
 // of the previous one. Only then is pushing worth the cost of starting and stopping it. It goes on for every batch
 // that fits into a Piece, because stopping costs a round trip.
 const (
 	smallBatch = 32 << 10
 	pushAfter  = 3
-	pushWithin = 250 * time.Millisecond
+	PushWithin = 5 * time.Second
 )
 
 // pushState is a leader's state for pushing batches to its followers during one leader epoch.
@@ -119,7 +119,7 @@ func (x Pushes) appendedLocked(span log.Span, batch []byte) {
 	switch {
 	case !small:
 		s.run = 0
-	case now.Sub(s.last) > pushWithin:
+	case now.Sub(s.last) > PushWithin:
 		s.run = 1
 	default:
 		s.run = min(s.run+1, pushAfter)

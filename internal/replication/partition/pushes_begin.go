@@ -11,7 +11,7 @@ import (
 // mayBeginLocked reports whether the leader may start pushing to a follower whose fetch has matched the log.
 func (x Pushes) mayBeginLocked(r ReadRequest, now time.Time) bool {
 	p, s := x.p, x.p.mu.pushes
-	if r.Push.To == nil || s == nil || s.run < pushAfter || now.Sub(s.last) > pushWithin || s.of(r.Replica) != nil ||
+	if r.Push.To == nil || s == nil || s.run < pushAfter || now.Sub(s.last) > PushWithin || s.of(r.Replica) != nil ||
 		p.checkReplicaLocked(r.Replica, r.CurrentEpoch) != kafka.ErrNone {
 		return false
 	}

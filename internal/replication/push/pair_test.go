@@ -218,3 +218,10 @@ func (x *pair) wantFetching() {
 		x.t.Errorf("the follower ends at %d and %d is committed, of %d", x.follower.Log().End(), x.committed(), end)
 	}
 }
+
+// sweep runs that many sweeps, none of which may find the follower silent.
+func (x *pair) sweep(times int) {
+	for range times {
+		x.must(x.sender.Sweep())
+	}
+}

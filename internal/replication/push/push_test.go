@@ -87,8 +87,19 @@ func TestPush_EndsInAFetch(t *testing.T) {
 			if err := x.sender.Sweep(); !errors.Is(err, ErrSilent) {
 				x.t.Errorf("the second sweep: %v", err)
 			}
+			x.sender.Lost() // as the driver does
 		},
-		"no more writes": func(x *pair) { x.must(errors.Join(x.sender.Sweep(), x.sender.Sweep())) },
+		"a piece that is lost after a pause": func(x *pair) {
+			x.sweep(idleSweepsMax - 1)
+			x.write(10)
+			x.sender.Next(nil)
+			x.sweep(1)
+			if err := x.sender.Sweep(); !errors.Is(err, ErrSilent) {
+				x.t.Errorf("the second sweep: %v", err)
+			}
+			x.sender.Lost()
+		},
+		"no more writes": func(x *pair) { x.sweep(idleSweepsMax + 1) },
 		"a trim": func(x *pair) {
 			x.trim(2)
 			if x.write(10); x.deliver() > 0 {
@@ -133,6 +144,28 @@ func TestPush_NewsAreToldAgainAtTheNewPosition(t *testing.T) {
 	}
 }
 
+func TestPush_BeginsAndGoesOnAtALowRate(t *testing.T) {
+	x := newPair(t)
+	x.elect(leads, follows)
+	const pause = 4 * time.Second
+	for range 3 {
+		x.clock.Advance(pause)
+		x.write(10)
+	}
+	if !x.fetchAll() {
+		t.Fatal("the leader does not push")
+	}
+	for i := range 5 {
+		x.clock.Advance(pause)
+		x.sweep(int(pause / SweepEvery))
+		if x.write(10); x.deliver() == 0 {
+			t.Fatalf("write %d was not pushed", i)
+		}
+		x.flush()
+		x.report()
+	}
+}
+
 func TestPush_DoesNotBegin(t *testing.T) {
 	cases := map[string]func(x *pair) (pushes bool){
 		"outside the ISR": func(x *pair) bool {
@@ -151,7 +184,7 @@ func TestPush_DoesNotBegin(t *testing.T) {
 		"for writes that are seldom": func(x *pair) bool {
 			x.elect(leads, follows)
 			for range 5 {
-				x.clock.Advance(time.Second)
+				x.clock.Advance(partition.PushWithin + time.Second)
 				x.write(10)
 			}
 			return x.fetchAll()

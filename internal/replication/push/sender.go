@@ -15,6 +15,8 @@ const (
 	// SweepEvery is how often the driver of an open push stream calls Sender.Sweep to detect idle partitions and a
 	// silent follower.
 	SweepEvery = 500 * time.Millisecond
+	// idleSweepsMax is the number of sweeps without a write after which a partition is no longer pushed.
+	idleSweepsMax = int(partition.PushWithin / SweepEvery)
 	// HighWatermarkDelay is how long a new high watermark waits to be sent together with records before it is sent
 	// alone.
 	HighWatermarkDelay = 5 * time.Millisecond
@@ -71,6 +73,7 @@ type slot struct {
 	epoch          kafka.LeaderEpoch
 	end            kafka.Offset // end is the offset after the last pushed batch.
 	swept          kafka.Offset // swept is the value of `end` at the last Sweep, or NoOffset before the first.
+	idleSweeps     int          // idleSweeps counts the sweeps since `swept` last changed.
 	high, sentHigh kafka.Offset // high is the current high watermark, and sentHigh the last value sent to the follower.
 	listed         bool         // listed is true if the slot is in Sender.mu.news.
 }
@@ -108,7 +111,7 @@ func (s *Sender) Begin(p *partition.Partition, at partition.Piece) bool {
 	if x.p != p || x.epoch != at.Epoch {
 		x.swept = kafka.NoOffset
 	}
-	x.p, x.epoch, x.end, x.sentHigh = p, at.Epoch, at.From, kafka.NoOffset
+	x.p, x.epoch, x.end, x.sentHigh, x.idleSweeps = p, at.Epoch, at.From, kafka.NoOffset, 0
 	s.mu.last = nil // Do not extend the last queued frame, because the follower may have fetched records in between.
 	s.queueHighLocked(x, at.HighWatermark)
 	return true
@@ -205,16 +208,20 @@ func (s *Sender) partition(id kafka.TopicIDPartition) *partition.Partition {
 	return nil
 }
 
-// Sweep stops pushing the partitions that had no writes since the last call. It returns ErrSilent if the follower
-// has not acknowledged the batches pushed before that call; the driver must then close the stream.
+// Sweep stops pushing the partitions that had no writes for idleSweepsMax calls. It returns ErrSilent if the follower
+// has not acknowledged the batches pushed before the last call; the driver must then close the stream.
 func (s *Sender) Sweep() error {
 	var before []slot
 	var idle []*partition.Partition
 	s.mu.Lock()
 	s.mu.order = slices.DeleteFunc(s.mu.order, func(x *slot) bool {
-		before = append(before, *x)
-		if x.swept != x.end {
-			x.swept = x.end
+		if x.idleSweeps == 0 { // Otherwise an earlier sweep has seen the acknowledgement.
+			before = append(before, *x)
+		}
+		if x.idleSweeps++; x.swept != x.end {
+			x.swept, x.idleSweeps = x.end, 0
+		}
+		if x.idleSweeps < idleSweepsMax {
 			return false
 		}
 		idle = append(idle, x.p)
