@@ -42,6 +42,18 @@ func Rerun(t *testing.T, limit time.Duration) *exec.Cmd {
 	return cmd
 }
 
+// MustRerun runs the command of Rerun within the time that t has left, and fails t if the command fails.
+func MustRerun(t *testing.T) {
+	t.Helper()
+	var limit time.Duration
+	if deadline, ok := t.Deadline(); ok {
+		limit = time.Until(deadline) * 99 / 100 // The child times out first, so that its stacks are printed.
+	}
+	cmd := Rerun(t, limit)
+	cmd.Args, cmd.Stdout, cmd.Stderr = append(cmd.Args, "-test.v"), t.Output(), t.Output()
+	must(t, cmd.Run())
+}
+
 // IsRerun reports whether Rerun has started this process.
 func IsRerun() bool { return os.Getenv(rerunVariable) != "" }
 

@@ -75,13 +75,7 @@ func Run(t *testing.T, o Options, test func(*Cluster)) {
 	if o.SimulatesDisks {
 		rig.NewVolume(t, 64) // This checks the prerequisites, and downloads what the disk's program needs.
 	}
-	var limit time.Duration
-	if deadline, ok := t.Deadline(); ok {
-		limit = time.Until(deadline) * 99 / 100 // The child times out first, so that its stacks are printed.
-	}
-	cmd := netns.Rerun(t, limit)
-	cmd.Args, cmd.Stdout, cmd.Stderr = append(cmd.Args, "-test.v"), t.Output(), t.Output()
-	must(t, cmd.Run())
+	netns.MustRerun(t)
 }
 
 func requireFileSystems(t *testing.T, kinds []string) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,19 +17,19 @@ import (
 // separated by commas) and tries again for ever, quickly: every accident of a rig
 // ends.
 func Options(addr string, more ...kgo.Opt) []kgo.Opt {
-	return append(append(Login(addr),
+	return slices.Concat([]kgo.Opt{
 		kgo.SeedBrokers(strings.Split(addr, ",")...),
 		kgo.RequestRetries(math.MaxInt32),
 		kgo.RetryTimeout(0),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
-		kgo.MetadataMinAge(20*time.Millisecond),
-		kgo.DialTimeout(2*time.Second),
-		kgo.RequestTimeoutOverhead(2*time.Second), // a paused broker accepts and never answers
+		kgo.MetadataMinAge(20 * time.Millisecond),
+		kgo.DialTimeout(2 * time.Second),
+		kgo.RequestTimeoutOverhead(2 * time.Second), // a paused broker accepts and never answers
 		kgo.UnknownTopicRetries(-1),
 		kgo.ConsiderMissingTopicDeletedAfter(time.Hour),
 		kgo.DisableClientMetrics(),
 		kgo.AlwaysRetryEOF(), // a broker that dies at the first byte is an accident too
-	), more...)
+	}, Login(addr), more)
 }
 
 // NewClient is a client with Options that is closed when the test ends.

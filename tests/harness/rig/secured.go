@@ -124,7 +124,7 @@ func Login(addr string) []kgo.Opt {
 }
 
 // SetLogin makes the franz-go clients of `addr` use these TLS and SASL options. It is for brokers that a test has
-// secured without Secure.
+// secured without Secure. Further options override the defaults of Options.
 func SetLogin(addr string, options ...kgo.Opt) {
 	secured.Lock()
 	defer secured.Unlock()
