@@ -54,8 +54,12 @@ func (j *job) priority() int {
 
 func (p promise) job() *job {
 	j := &job{name: p.name, promise: &p, alone: p.alone}
+	limit := shortLimit
+	if p.virtual {
+		limit = time.Hour // Emulation is bound by the CPU, which other promises share.
+	}
 	for _, part := range p.parts {
-		j.runs = append(j.runs, &run{suite: suiteCalled(part.suite), size: full, tests: pattern(part.tests), limit: shortLimit,
+		j.runs = append(j.runs, &run{suite: suiteCalled(part.suite), size: full, tests: pattern(part.tests), limit: limit,
 			env: append([]string{fmt.Sprint("HOLDFAST_RIG_ROUNDS=", part.rounds)}, part.env...)})
 	}
 	return j

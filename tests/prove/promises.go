@@ -15,6 +15,7 @@ type promise struct {
 	parts       []part
 	alone       bool // The claim has time limits, so nothing else may run beside its tests.
 	loopback    bool // The tests do not use the cluster of tests/harness/production.
+	virtual     bool // They use virtual machines instead.
 	minutes     int  // About how long the tests take on two cores.
 }
 
@@ -75,6 +76,17 @@ var promises = []promise{
 			"data. The brokers use ext4 and XFS.",
 		parts: []part{{suite: "production-faults", tests: "TestProductionPowerCuts", rounds: 12,
 			show: sums(lostWrites + " in {rounds} power cuts")}},
+	},
+	{
+		name: "virtual-machines", minutes: 10, loopback: true, virtual: true,
+		claim: "Three Debian machines run the package under systemd, set up with the commands of " +
+			"[the install guide](../guide/install.md). No acknowledged write is lost when one machine or all three lose power, one " +
+			"reboots, or the package is replaced. The unit refuses no system call. The same check catches a build that skips fsync.",
+		parts: []part{
+			{suite: "machines", tests: "TestMachinesLoseNothing", rounds: 4, show: sums(lostWrites + " in {rounds} events")},
+			{suite: "machines", tests: "TestMachinesCatchPlantedFaults", rounds: 1,
+				show: sums("without fsync: {lost} of {acknowledged} in {rounds} power cut")},
+		},
 	},
 	{
 		name: "kafka-comparison", minutes: 8, loopback: true,

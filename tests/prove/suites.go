@@ -42,7 +42,7 @@ type suite struct {
 // everyTest is the value of suite.ci that makes CI run all tests of a suite.
 const everyTest = "."
 
-// shortLimit is the timeout of a suite with small iteration counts, and of each part of a promise.
+// shortLimit is the timeout of a suite with small iteration counts, and of each part of most promises.
 const shortLimit = 20 * time.Minute
 
 // manyMembers matches the timing-sensitive test of package groups.
@@ -166,6 +166,7 @@ var suites = []suite{
 	{name: "install", pkg: "./tests/release/install", tags: "rig", full: time.Hour, parallel: 1, ci: "TestPackageServes"},
 	{name: "kubernetes", pkg: "./tests/release/kubernetes", tags: "rig", full: 40 * time.Minute, alone: true, long: true},
 	{name: "systems", pkg: "./tests/release/systems", tags: "rig", full: time.Hour},
+	{name: "machines", pkg: "./tests/release/machines", tags: "rig", full: time.Hour, alone: true, long: true},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,
