@@ -64,8 +64,8 @@ func (h *Health) relayed(b Broker) {
 	case b.Has(finding.ConnectionLimit), b.Has(finding.NotServing): // The broker's own check explains why it refuses clients.
 	case b.Listens:
 		h.add(finding.ClientRefused,
-			"broker %d (%s) answers the other brokers, but not this client. Check max.connections.per.ip, the quota "+
-				"connection_creation_rate, and any proxy in front of the broker", b.ID, b.Address)
+			"broker %d (%s) answers the other brokers, but not this client. Test TLS and the login with `holdfast doctor connect`. "+
+				"Also check max.connections.per.ip, the quota connection_creation_rate, and any proxy", b.ID, b.Address)
 	default:
 		h.add(finding.AddressUnreachable,
 			"broker %d tells clients to connect to %s, but nothing answers there. The broker is running: check its "+

@@ -38,6 +38,7 @@ func TestHealth_ARelayedBrokerIsNotAbsent(t *testing.T) {
 	for want, b := range map[string]healthcheck.Broker{
 		"broker 2, connections: new clients are refused": {Listens: true, Checks: []finding.Finding{atLimit}},
 		"answers the other brokers, but not this client": {Listens: true},
+		"with `holdfast doctor connect`":                 {Listens: true},
 		"The broker is running: check its advertised":    {},
 	} {
 		b.ID, b.Address, b.Relayed = 2, "b:2", true
