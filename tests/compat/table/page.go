@@ -52,7 +52,9 @@ const pageHead = "# Tested clients\n\n" +
 	"These Kafka clients, frameworks and tools are tested against Holdfast. `make prove-suites` writes this page; never edit it by " +
 	"hand.\n\n" +
 	"A cell shows how many [checks](#what-the-columns-check) passed, out of those that [ran](#when-the-checks-ran). " +
-	"[Skipped checks](#skipped-checks) are not counted. † marks [a caveat, a difference or a failure](#caveats-and-differences).\n\n"
+	"[Skipped checks](#skipped-checks) are not counted. † marks [a caveat, a difference or a failure](#caveats-and-differences).\n\n" +
+	"An empty cell means that no such check ran. The Java client's transactions are in the row TransactionalMessageCopier. " +
+	"Some clients [need a setting to keep running through a failover](../guide/failover.md).\n\n"
 
 // noteLabels introduces the notes of each verdict, except for skipped checks, which have their own section.
 var noteLabels = map[string]string{
