@@ -22,6 +22,7 @@ func (r *realms) kerberosKafka() (source rig.Place, address string) {
 	source = places[0]
 	listeners, advertised, address := addListener(r.t, source, plaintext)
 	kafka := sites.Kafka{Release: sites.Kafka44, JVM: r.jvm(), Set: append(r.lines(brokerExample, plaintext), advertised,
+		"sasl.enabled.mechanisms=GSSAPI", // Kafka would need a login module for the example's SCRAM mechanisms.
 		"listeners="+listeners+",CONTROLLER://"+source.Admin, "sasl.kerberos.service.name=kafka", "connections.max.reauth.ms=15000",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT")}
 	check(r.t, rig.WaitReady(kafka, source, rig.StartBroker(r.t, kafka, source), 5*time.Minute))
