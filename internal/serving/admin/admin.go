@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -94,6 +95,7 @@ func New(o Options) *Server {
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    headerBytesMax,
+		ErrorLog:          slog.NewLogLogger(errorLog{cmp.Or(o.Log, slog.Default()).Handler()}, slog.LevelError),
 	}
 	s.http.Handler = withConsole(o.Console, s.http.Handler)
 	return s

@@ -35,6 +35,7 @@
 //
 //	view.go     what there is to see
 //	admin.go    the HTTP server
+//	error_log.go  the messages of net/http in the log of the broker
 //	reports.go  the routes below /v1, for the port of clients
 //	traffic.go  what the console plots, and its recent past
 //	console.go  what the web console gets: every other path, and a way to the brokers
