@@ -61,6 +61,9 @@ func (s Secured) dialNetwork(ctx context.Context, network, address string) (net.
 	if s.Network != nil {
 		return s.Network.Dial(address, DialTimeout)
 	}
+	if err := ctx.Err(); err != nil { // The dialer would report this as a failure to resolve the host name.
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
 	return (&net.Dialer{Timeout: DialTimeout}).DialContext(ctx, network, address)
 }
 

@@ -311,7 +311,7 @@ func loginProblem(c ops.ClientConfig, address string, seen listenerInfo, err err
 // delayedLogin is the problem of a login that timed out at a broker that answers other requests.
 func delayedLogin(address, user string) problem {
 	return problem{fmt.Sprintf("%s is up, but has not answered the login of %s", address, user), sideClient,
-		"A broker delays its answer after several wrong passwords. Check sasl.username and sasl.password."}
+		"A broker answers late if it is overloaded, or after several wrong passwords. Check sasl.username and sasl.password."}
 }
 
 // reasonOf returns the broker's message from an authentication error, without the name of the error code.
@@ -419,8 +419,11 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	if isSilence(err) {
-		if why := explainDelayedLogin(ctx, c); why != nil || !c.Security.Encrypts() {
-			return why
+		if at := passwordListener(ctx, c); at != "" {
+			return explainDelayedLogin(ctx, c, at)
+		}
+		if !c.Security.Encrypts() {
+			return nil
 		}
 	}
 	for _, b := range c.Brokers[:min(len(c.Brokers), 3)] {
@@ -439,16 +442,21 @@ func ExplainSecured(ctx context.Context, c ops.ClientConfig, err error) error {
 	return nil
 }
 
-// explainDelayedLogin returns an error if a broker responds to probes although the client's authentication has
-// timed out. It sends no password, because each wrong one makes the broker delay the next attempt longer.
-func explainDelayedLogin(ctx context.Context, c ops.ClientConfig) error {
+// passwordListener returns a bootstrap address that responds to probes and offers the client's mechanism. It returns ""
+// if there is none, or if the client does not log in with a password.
+func passwordListener(ctx context.Context, c ops.ClientConfig) string {
 	if c.Security.User() == "" {
-		return nil
+		return ""
 	}
-	at := firstMatch(c.Brokers, func(b string) bool {
+	return firstMatch(c.Brokers, func(b string) bool {
 		return ops.Probe(b, c.Secured) == ops.SpokenKafka && slices.Contains(probeListener(ctx, c, b).mechanisms, c.Security.Mechanism())
 	})
-	if at == "" {
+}
+
+// explainDelayedLogin logs in again after a timeout, and returns nil if that works. It tries only one broker, because
+// each wrong password makes a broker delay the next attempt longer.
+func explainDelayedLogin(ctx context.Context, c ops.ClientConfig, at string) error {
+	if _, err := ops.MetadataOf(ctx, c.Secured, at, []kmsg.MetadataRequestTopic{}); err == nil {
 		return nil
 	}
 	p := delayedLogin(at, c.Security.User())

@@ -81,3 +81,26 @@ func TestTLSProblem_AnAddressGivenAsADNSName(t *testing.T) {
 		t.Errorf("the problem is %+v", got)
 	}
 }
+
+func TestExplainSecured_ATimeoutIsNoWrongPassword(t *testing.T) {
+	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "ann", "secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+	c := withLogin(t, broker.ListenAddrs()[0], "security.protocol=SASL_PLAINTEXT")
+	if why := ExplainSecured(t.Context(), c, context.DeadlineExceeded); why != nil {
+		t.Errorf("the client is blamed: %v", why)
+	}
+}
+
+// The client dials the next bootstrap broker even if the previous ones have used up its time.
+func TestExplain_ADialAfterTheDeadlineIsNoDNSFailure(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	const address = "localhost:0"
+	_, err := ops.Secured{}.Dial(ctx, "tcp", address)
+	if why := Explain([]string{address}, err); why == nil || !strings.Contains(why.Error(), "no answer from") {
+		t.Errorf("the explanation is %v", why)
+	}
+}

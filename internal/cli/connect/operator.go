@@ -223,7 +223,10 @@ func (w *localDialer) find(ctx context.Context, brokers []string, secrets []auth
 				*w = found
 				return conn.Close()
 			}
-			err = failed
+			// Keep a local broker's refusal or reset, which says more than the failures at the other addresses.
+			if _, refused := errors.AsType[*ops.BrokerError](err); !refused && !vnet.IsReset(err) {
+				err = failed
+			}
 			if _, answers := errors.AsType[*ops.BrokerError](failed); !answers {
 				break // The broker did not reject the secret, so trying another secret would not help.
 			}
