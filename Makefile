@@ -103,7 +103,7 @@ gen: ## renew the generated code, the reference pages, the list of packages and 
 	go run ./tools/reference
 	$(TEST) $(GOLDEN_PACKAGES) -run '$(GOLDEN_TESTS)' -update
 
-screenshots: # the README's pictures of the console and the lab (needs Chromium)
+screenshots: # the tour's pictures of the console and the lab (needs Chromium)
 	go test -count 1 -vet=off -tags rig,screenshots -run '^TestScreenshot' ./tests/harness/browser
 
 fuzz: # every fuzz target for FUZZTIME (default 10s)
