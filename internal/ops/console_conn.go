@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -38,7 +40,7 @@ func ConsoleConn(dial Dialer, seed, clientID string, now clock.Clock, more ...kg
 		return conn, err
 	}
 	c := DefaultClient()
-	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{customDial: noting}, clientID
+	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{customDial: backOffAfterTimeout(noting, now)}, clientID
 	// The page shown after a change must reflect that change, so the client caches metadata as briefly as possible.
 	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
 		kgo.RequestRetries(3), kgo.RetryTimeout(DialTimeout), kgo.MetadataMinAge(10 * time.Millisecond),
@@ -50,6 +52,21 @@ func ConsoleConn(dial Dialer, seed, clientID string, now clock.Clock, more ...kg
 	}
 	a.Config, a.Client, a.Target = &c, cl, c.Target()
 	return a, nil
+}
+
+// backOffAfterTimeout makes dials fail at once for a short time after a dial to the same address has timed out. The client
+// dials for one queued request after another, even for canceled ones, so the timeouts of a hung broker would add up.
+func backOffAfterTimeout(dial Dialer, now clock.Clock) Dialer {
+	var timedOut sync.Map // timedOut holds the time of each address's last timeout.
+	return func(ctx context.Context, address string) (net.Conn, error) {
+		if at, has := timedOut.Load(address); !has || now.Since(at.(time.Time)) >= TimeoutOverhead {
+			if conn, err := dial(ctx, address); !errors.Is(err, os.ErrDeadlineExceeded) {
+				return conn, err
+			}
+			timedOut.Store(address, now.Now())
+		}
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}
+	}
 }
 
 // consoleEndpoint is the equivalent of findDoor for a Conn created by ConsoleConn. Requests are forwarded through
