@@ -78,22 +78,30 @@ func (a *app) groupDescribeCommand() *cobra.Command {
 }
 
 // matchingGroups are the groups that names and patterns choose.
-func matchingGroups(ctx context.Context, adm *kadm.Client, names []string) ([]string, error) {
+func (a *app) matchingGroups(ctx context.Context, adm *kadm.Client, names []string) (_ []string, isComplete bool, _ error) {
 	if !slices.ContainsFunc(names, command.IsPattern) {
-		return names, nil
+		return names, true, nil
 	}
-	all, err := adm.ListGroups(ctx)
+	short, cancel := context.WithTimeout(ctx, describeMax)
+	defer cancel()
+	all, err := adm.ListGroups(short)
 	if err != nil && len(all) == 0 {
-		return nil, err
+		return nil, false, err
 	}
-	return command.Matching(names, all.Groups(), "group")
+	var silent []kadm.ShardError
+	if some, partly := errors.AsType[*kadm.ShardErrors](err); partly {
+		silent = some.Errs
+	}
+	names, err = command.Matching(names, all.Groups(), "group")
+	return names, a.warnOfUnlistedGroups(ctx, silent), err
 }
 
 // coordinatorMax is how long another broker may take to coordinate the groups of one that
 // has gone.
 const coordinatorMax = 5 * time.Second
 
-// describeMax is how long group describe waits for each round of answers: three fit into the time of a command.
+// describeMax is how long group describe waits for each round of answers, and group list for the names of the groups.
+// Three such waits fit into the time of a command.
 const describeMax = ops.RequestTimeout / 3
 
 func (a *app) source(patience time.Duration) lag.Source {
@@ -126,7 +134,7 @@ func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
 }
 
 func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []string) error {
-	names, err := matchingGroups(ctx, adm, names)
+	names, isComplete, err := a.matchingGroups(ctx, adm, names)
 	if err != nil {
 		return err
 	}
@@ -172,7 +180,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 	if err != nil {
 		return err
 	}
-	if hasGaps, hasUnanswered := a.warnOfFailedLookups(gaps), a.warnOfUnknownLag(list); hasGaps || hasUnanswered {
+	if hasGaps, hasUnanswered := a.warnOfFailedLookups(gaps), a.warnOfUnknownLag(list); hasGaps || hasUnanswered || !isComplete {
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil

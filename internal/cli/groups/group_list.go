@@ -11,10 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
 )
 
 // listedGroup is one line of group list.
@@ -61,14 +63,11 @@ func (a *app) groupListCommand() *cobra.Command {
 }
 
 func (a *app) listGroups(ctx context.Context, states []string) error {
-	found, silent, err := a.source(position.OffsetsMax).List(ctx, ops.RequestTimeout, states...)
+	found, silent, err := a.source(position.OffsetsMax).List(ctx, describeMax, states...)
 	if err != nil {
 		return err
 	}
-	for _, missing := range silent {
-		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v",
-			missing.Broker.NodeID, missing.Err)
-	}
+	isComplete := a.warnOfUnlistedGroups(ctx, silent)
 	a.explainUnknownLags(found)
 	list := []listedGroup{}
 	var rows []any
@@ -100,10 +99,26 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 			grid = append(grid, row)
 		}
 		return a.Grid(header, grid)
-	}}); err != nil || len(silent) == 0 {
+	}}); err != nil || isComplete {
 		return err
 	}
 	return command.Exit(command.ExitUnknown)
+}
+
+// warnOfUnlistedGroups prints each reason why ListGroups may have left out groups, and reports whether there is none.
+func (a *app) warnOfUnlistedGroups(ctx context.Context, silent []kadm.ShardError) (isComplete bool) {
+	for _, missing := range silent {
+		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v",
+			missing.Broker.NodeID, missing.Err)
+	}
+	leaderless, err := plan.Uncoordinated(ctx, a.Conn)
+	if err == nil && leaderless > 0 {
+		err = fmt.Errorf("no leader for %s; `holdfast cluster health` says why", units.Plural(leaderless, "partition"))
+	}
+	if err != nil {
+		a.Talk("warning: some groups may be missing: %s: %v", kafka.OffsetsTopic, err)
+	}
+	return err == nil && len(silent) == 0
 }
 
 // explainUnknownLags prints one line for each reason why a lag is shown as "?".

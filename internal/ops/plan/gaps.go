@@ -37,6 +37,15 @@ func (g *Gaps) addUnknown(err error) {
 	}
 }
 
+// Uncoordinated is like lag.Uncoordinated, but returns 0 for a user who may not describe the cluster. That user's
+// request would usually be logged as a denial.
+func Uncoordinated(ctx context.Context, conn *ops.Conn) (partitions int, err error) {
+	if permissionsOf(ctx, conn).lacks(kadm.OpDescribe) {
+		return 0, nil
+	}
+	return lag.Uncoordinated(ctx, kadm.NewClient(conn.Client))
+}
+
 // addUnlistedGroups records why ListGroups may have left out groups without an error.
 func (g *Gaps) addUnlistedGroups(ctx context.Context, conn *ops.Conn, may clusterPermissions) {
 	if may.unknown != nil {
