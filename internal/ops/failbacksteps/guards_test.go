@@ -4,25 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/protocol/kafka"
 )
-
-// A Fetch for one partition yields records only if the response has exactly one topic. A throttled broker sends none.
-func TestFetchedOf_TakesRecordsOnlyFromAResponseWithOneTopic(t *testing.T) {
-	topic := kmsg.FetchResponseTopic{Partitions: []kmsg.FetchResponseTopicPartition{{RecordBatches: []byte("batch")}}}
-	for topics, want := range []string{"", "batch", ""} {
-		got, err := fetchedOf(&kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{topic, topic}[:topics]})
-		if err != nil || string(got.Batches) != want {
-			t.Errorf("%d topics: got %q and the error %v, want %q", topics, got.Batches, err, want)
-		}
-	}
-}
 
 // A failback copies what was written after the promotion, so it needs the offset at which each partition was promoted.
 func TestUnfit_RefusesATopicWhoseEndsAtThePromotionAreUnknown(t *testing.T) {

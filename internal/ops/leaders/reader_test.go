@@ -153,3 +153,22 @@ func TestFetch_WaitsOnlyForRecordsThatExist(t *testing.T) {
 		})
 	}
 }
+
+// A throttled broker answers without any topic. That must not pass for the end of a partition.
+func TestFetch_TakesRecordsOnlyFromTheRequestedPartition(t *testing.T) {
+	other := kmsg.FetchResponseTopic{Topic: "other", TopicID: [16]byte{1},
+		Partitions: []kmsg.FetchResponseTopicPartition{{RecordBatches: []byte("batch")}}}
+	for _, topics := range [][]kmsg.FetchResponseTopic{nil, {other}} {
+		withCluster(t, func(t *testing.T, c cluster) {
+			c.ControlKey(kmsg.Fetch.Int16(), func(q kmsg.Request) (kmsg.Response, error, bool) {
+				c.KeepControl()
+				return &kmsg.FetchResponse{Version: q.GetVersion(), Topics: topics}, nil, true
+			})
+			for _, f := range c.fetchAll(t.Context()) {
+				if !errors.Is(f.Err, errLeftOut) || len(f.Got.RecordBatches) > 0 {
+					t.Errorf("%d topics: got %q and the error %v", len(topics), f.Got.RecordBatches, f.Err)
+				}
+			}
+		})
+	}
+}

@@ -81,7 +81,7 @@ func TestRetry_ChecksumsWaitForTheirLevel(t *testing.T) {
 		for _, b := range k.Brokers {
 			k.AwaitISR(k.Admin, "kv", 0, 3)
 			k.Must(b.Stop())
-			b.Level = meta.LevelChecksums
+			b.Level = meta.FeatureLevelMax
 			k.StartAll()
 		}
 		k.AwaitISR(k.Admin, "kv", 0, 3)
