@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // halting is the listener of a fake broker that can be killed or paused. While it is paused, the kernel accepts
@@ -35,6 +37,7 @@ func (l *halting) Close() error {
 
 // One broker is dead and one is paused. The health check must report both, and must not blame the third broker.
 func TestHealth_OthersAreSilent(t *testing.T) {
+	sizetest.Slow(t)
 	var all []*halting
 	listen := func(network, _ string) (net.Listener, error) {
 		l, err := net.Listen(network, freeAddress())

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"holdfast/internal/cli/locks"
+	"holdfast/tests/harness/sizetest"
 )
 
 // A closed terminal ends dev as abruptly as SIGKILL does, and sends no signal to the brokers.
 func TestDev_BrokersStopWhenDevIsKilled(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	dev := startDev(t, t.TempDir(), "--brokers", "2")
 	brokers := dev.next("ready").Brokers

@@ -97,6 +97,7 @@ func (d *devRun) stop() {
 // killed and with what command it comes back, sees it come back, and leaves none of
 // its own behind.
 func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	dev := startDev(t, home)
@@ -177,6 +178,7 @@ func TestDev_ThreeBrokersDieAndComeBack(t *testing.T) {
 // What one broker kept is there when three are started in its place, a group's
 // position too; nothing of it is refused while they grow together.
 func TestDev_GrowsFromOneBroker(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	partitions := sizetest.Pick(6, 50)

@@ -10,11 +10,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // The README suggests other ports where the usual ones are taken: brokers that had others
 // before find each other there, also when they have swapped theirs, or one of them moved.
 func TestDev_ComesBackOnOtherPorts(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	first := startDev(t, home)
@@ -68,6 +71,7 @@ func TestDev_ComesBackOnOtherPorts(t *testing.T) {
 
 // dev starts the broker that an earlier run has added, and goes on without one that was decommissioned, be it the first.
 func TestDev_GrowsAndShrinks(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	dev := startDev(t, home, "--brokers", "4")

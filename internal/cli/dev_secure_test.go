@@ -7,11 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // `dev --secure` starts a cluster that requires authentication and writes client configuration files. The
 // credentials stay valid after a restart.
 func TestDev_Secure(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home := t.TempDir()
 	var kept string

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/tests/harness/sizetest"
 	"holdfast/tests/manual/pages"
 )
 
@@ -63,6 +64,7 @@ func (d tieredDev) awaitTable(table string) {
 
 // The recipes for production run on the directory of dev, because the commands do not depend on the kind of store.
 func TestDev_TheGuideToTieredStorage(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	home, text := t.TempDir(), pages.Guide(t, "tiering.md")
 	dev := startDev(t, home, "--tiered", "--brokers", "1")

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
+	"holdfast/tests/harness/sizetest"
 )
 
 // statusCluster is a fake cluster whose brokers report the status that the test sets.
@@ -153,6 +154,7 @@ func replicated(leader int32, isr ...int32) kmsg.MetadataResponseTopicPartition 
 // The test compares the output of `cluster health` for every kind of problem with golden files, in human-readable
 // and machine-readable form.
 func TestGolden_Health(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -8,9 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops"
+	"holdfast/tests/harness/sizetest"
 )
 
 func TestGroupDescribe_AsksAgainAfterASilentCoordinator(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
 	if err != nil {
@@ -25,5 +27,7 @@ func TestGroupDescribe_AsksAgainAfterASilentCoordinator(t *testing.T) {
 		c.KeepControl()
 		return nil, nil, time.Now().Before(silentUntil)
 	})
-	hf(t, "", "group", "describe", "g", "-b", addr).want(t, 0, "Empty")
+	describe := newCall("")
+	describe.answerTimeout = 0
+	result{describe.run(t, "group", "describe", "g", "-b", addr), describe.out.String(), describe.err.String()}.want(t, 0, "Empty")
 }

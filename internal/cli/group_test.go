@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // broker starts the program's own broker as a process, for the length of the
@@ -88,6 +90,7 @@ func member(t *testing.T, addr, group, topic string, n int) *kgo.Client {
 }
 
 func TestGroup_LifeOfOne(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	addr := broker(t)
 	b := func(args ...string) []string { return append(args, "-b", addr) }

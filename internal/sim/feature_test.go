@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"holdfast/internal/sim"
+	"holdfast/tests/harness/sizetest"
 )
 
 // For each set of features, runs simulations until every event that the features' checkers examine has occurred.
 func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
+	sizetest.Slow(t)
 	for features, counts := range map[string]string{
 		"transactions,kill,delay": "transactions committed,transactions aborted,transactional batches read,epochs exhausted",
 		"classic group,KIP-848 group,assign,transactions,kill": "commits: classic group,commits: KIP-848 group,commits: assign," +

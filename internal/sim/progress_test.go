@@ -29,6 +29,7 @@ func progressWorld(seed uint64) sim.Options {
 // Simulations with progress trials must never stall, must cover every kind of trial, and must be deterministic for
 // a seed.
 func TestWorld_Progress(t *testing.T) {
+	sizetest.Slow(t)
 	var total sim.Total
 	for seed := *from; seed < *from+*progresses; seed++ {
 		o := progressWorld(seed)

@@ -52,6 +52,7 @@ func readSeed(t *testing.T, name string) (p pinned) {
 
 // TestSeeds runs the worlds in which something was found once. The canary must fail.
 func TestSeeds(t *testing.T) {
+	sizetest.Slow(t)
 	names, err := filepath.Glob("testdata/seeds/*.txt")
 	if err != nil || len(names) == 0 {
 		t.Fatalf("no seeds: %v", err)
@@ -74,6 +75,7 @@ func TestSeeds(t *testing.T) {
 
 // TestRun_TheSeedDecidesEverything: the same options give the same world.
 func TestRun_TheSeedDecidesEverything(t *testing.T) {
+	sizetest.Slow(t)
 	for seed := range sizetest.Pick[uint64](2, 5) {
 		one, other := sim.Run(sim.Options{Seed: seed, Steps: 8000}), sim.Run(sim.Options{Seed: seed, Steps: 8000, Trace: func(string) {}})
 		if fmt.Sprint(one) != fmt.Sprint(other) {

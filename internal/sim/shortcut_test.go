@@ -10,6 +10,7 @@ import (
 // TestWorld_ShortCuts: in worlds at rest the network is interrupted for moments. A second
 // after each time every broker knows the leader of the quorum.
 func TestWorld_ShortCuts(t *testing.T) {
+	sizetest.Slow(t)
 	worlds := sizetest.Pick[uint64](12, 90)
 	sim.Campaign(sim.Options{Faults: []string{"short cut"}, Steps: 2000}, worlds, workers, func(r sim.Result) bool {
 		if r.Finding != "" {

@@ -24,6 +24,7 @@ var (
 const workers = 2
 
 func TestWorld(t *testing.T) {
+	sizetest.Slow(t)
 	began := time.Now()
 	o := sim.Options{Seed: *from, Planted: *planted, With: *with}
 	if *faults != "" {
@@ -45,6 +46,7 @@ func TestWorld(t *testing.T) {
 
 // TestPlants leaves the rare ones to tests/faults/world.
 func TestPlants(t *testing.T) {
+	sizetest.Slow(t)
 	for _, name := range slices.DeleteFunc(sim.Plants(), sim.PlantIsRare) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

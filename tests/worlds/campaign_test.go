@@ -89,6 +89,7 @@ func campaignOfEnvironment(t *testing.T) *campaign {
 // No seeded world may find a violation. In a full campaign, every pair of features and faults must occur together
 // in some world.
 func TestWorlds(t *testing.T) {
+	sizetest.Slow(t)
 	c, began := campaignOfEnvironment(t), time.Now()
 	c.run(t)
 	for _, f := range c.findings {

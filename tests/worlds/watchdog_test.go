@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/prometheus/procfs"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 // watchdog ends a world's process that loops or hangs. It judges by CPU time and not by the wall clock, so a busy
@@ -86,6 +88,7 @@ func idleFor(d time.Duration) {
 }
 
 func TestWatchdog_EndsALoopAndAHangButNoSlowProcess(t *testing.T) {
+	sizetest.Slow(t)
 	switch os.Getenv(watchedVariable) {
 	case "loop":
 		for began := time.Now(); time.Since(began) < time.Hour; {

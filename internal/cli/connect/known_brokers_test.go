@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/security/certs/certstest"
+	"holdfast/tests/harness/sizetest"
 )
 
 // frozen returns an address that accepts connections but never responds, like a broker suspended by SIGSTOP.
@@ -45,6 +46,7 @@ func asks(t *testing.T, home string, said *bytes.Buffer, brokers ...string) *App
 // If the only bootstrap broker is frozen, the command falls back to another broker known from an earlier response
 // or a profile. It never uses a broker of another cluster.
 func TestPast(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.ClusterID("ours"))
 	if err != nil {
@@ -157,6 +159,7 @@ func TestAsk_RemembersTheBrokers(t *testing.T) {
 
 // A command gives up on an unresponsive broker at about the timeout that it announced, and not much earlier.
 func TestAsk_WaitsAsLongAsItSays(t *testing.T) {
+	sizetest.Slow(t)
 	t.Parallel()
 	var said bytes.Buffer
 	a := asks(t, t.TempDir(), &said, frozen(t))

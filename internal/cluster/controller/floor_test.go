@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // alterWith returns the command that sets each KEY=VALUE of `line` for a resource, and deletes each KEY.
@@ -207,6 +208,7 @@ func drawChange(r *rand.Rand, w *world, name string) controller.Command {
 }
 
 func TestFloor_NoSequenceOfCommandsGetsBelowIt(t *testing.T) {
+	sizetest.Slow(t)
 	checked := 0
 	for seed := range uint64(12) {
 		r, w := rand.New(rand.NewPCG(seed, 9)), newWorld(t, 5)

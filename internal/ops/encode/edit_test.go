@@ -25,6 +25,7 @@ import (
 	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/schema"
+	"holdfast/tests/harness/sizetest"
 )
 
 const id1, id2 = "\x00\x00\x00\x00\x01", "\x00\x00\x00\x00\x02"
@@ -100,6 +101,7 @@ func likeJQ(v *jsonin.Value) (text string, isRounded bool) {
 func correct(b []byte) []byte { return bytes.ReplaceAll(b, []byte(typo), []byte(correction)) }
 
 func TestPart_ChangesOnlyWhatWasEdited(t *testing.T) {
+	sizetest.Slow(t)
 	for _, f := range []struct {
 		format   sr.SchemaType
 		schemas  uint64

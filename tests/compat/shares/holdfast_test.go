@@ -11,9 +11,11 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/sizetest"
 )
 
 func TestSameAnswersAsKafka(t *testing.T) {
+	sizetest.Slow(t)
 	kafka := recorded(t)
 	for _, sc := range scenes {
 		t.Run(sc.name, func(t *testing.T) {

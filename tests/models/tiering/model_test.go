@@ -87,6 +87,7 @@ var scenarios = map[string]struct {
 }
 
 func TestModel_KeepsEveryRecord(t *testing.T) {
+	sizetest.Slow(t)
 	for name, test := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			r := explore(test.scenario, "")
