@@ -66,6 +66,9 @@ func (s *session) open(p, in []byte) (n, used int, err error) {
 		s.readErr = asAltered(err)
 	}
 	s.below.in, s.isDrained = nil, n < len(p)
+	if n == 0 && used == 0 && s.isDrained {
+		return s.open(p, in) // The last read ended exactly with its record, and the next one may have arrived already.
+	}
 	s.bytes.Add(int64(n))
 	return n, used, s.readErr
 }
