@@ -71,6 +71,10 @@ func (a *app) awaitStart(ctx context.Context, c ops.ClientConfig, wait time.Dura
 		if !clock.Wait(ctx, a.Streams.Clock, ops.HealthEvery, nil) {
 			break
 		}
+		var err error
+		if c, err = a.ClientConfig(); err != nil { // Without -b or a profile, this looks again for the local broker's port.
+			return err
+		}
 	}
 	return ctx.Err()
 }
