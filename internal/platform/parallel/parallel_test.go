@@ -20,7 +20,8 @@ func TestEach_CallsEveryIndexOnceWithinItsLimit(t *testing.T) {
 				<-time.After(time.Second)
 				calls[i]++
 			})
-			if took := time.Since(began); took != time.Duration(c.seconds)*time.Second || !slices.Equal(calls, slices.Repeat([]int{1}, c.n)) {
+			took := time.Since(began)
+			if took != time.Duration(c.seconds)*time.Second || !slices.Equal(calls, slices.Repeat([]int{1}, c.n)) {
 				t.Errorf("%+v: calls %v in %s", c, calls, took)
 			}
 		})
