@@ -172,7 +172,8 @@ func TestFetch_KeepsNobodyWaitingAfterItsClientHasLeft(t *testing.T) {
 		for i := range 100 {
 			c := r.connect(1+i*10, 10)
 			c.scan()
-			time.AfterFunc(time.Second, func() { close(c.gone) })
+			// The reader has a timer at the full second, and may start downloads for the clients that are still there.
+			time.AfterFunc(time.Second-time.Millisecond, func() { close(c.gone) })
 		}
 		time.Sleep(time.Second)
 		if took := r.connect(0, 1).replay(0); took > 500*time.Millisecond {

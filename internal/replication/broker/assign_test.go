@@ -268,13 +268,17 @@ func TestAssign_ARemovedReplicaWaitsForItsLog(t *testing.T) {
 			inBubble(t, func(r *rig) {
 				id, other := r.create("t", "1", 2, 1), r.create("other", "1", 1)
 				before := r.partition(id)
+				resume := func() {}
+				if isDeleted { // A third deletion delays reconcile. It then sees both removals at once, and deletes the topic first.
+					third := r.create("third", "1", 1)
+					resume = r.hang(vfs.OpRename, "/third-0")
+					r.send(deletingNow(third))
+				}
 				release := r.hang(vfs.OpRename, "/other-0")
 				defer release()
-				if isDeleted {
-					r.controller.holdBack() // The broker hears of both removals at once, and deletes the topic first.
-				}
 				r.send(deletingNow(other))
 				r.moveAway(id)
+				resume()
 				r.send(moving("t", 2, 1))
 				if told := r.followers.told(); before.Offsets().Following || !slices.Equal(told, []string{"follow 2", "forget"}) {
 					t.Errorf("%+v; fetching: %v", before.Offsets(), told)
