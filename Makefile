@@ -16,8 +16,10 @@ export GOFLAGS := $(filter-out $(AS_RELEASED),$(shell go env GOFLAGS)) $(AS_RELE
 ROOMY := GOGC=400 GOMEMLIMIT=2GiB
 # No test needs these flags. They save time: some packages mostly wait, "make lint" vets, and no debugger reads the symbols.
 TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1))) -timeout 1h -vet=off -ldflags='-s -w'
-# The folders of "make test". Most test programs of the others link a whole broker, which would double the first run.
-CORE := ./tests/brokers $(patsubst %,./internal/%/...,storage cluster replication coordinator serving security protocol platform config)
+# The packages of "make test". Most test programs of the others link a whole broker or a cloud's SDK, which makes the first run long.
+CORE_FOLDERS := storage cluster replication coordinator serving security protocol platform config
+NOT_CORE := holdfast/internal/storage/objects% holdfast/internal/cluster/peer holdfast/internal/cluster/reassignment%
+CORE = ./tests/brokers $(filter-out $(NOT_CORE),$(shell go list -e $(CORE_FOLDERS:%=./internal/%/...)))
 
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure |holdfast/internal/|p' tools/lint/layers.txt)
