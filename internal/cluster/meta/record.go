@@ -119,7 +119,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelBrokerTLS
+	FeatureLevelMax FeatureLevel = LevelSchemaChecks
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -220,6 +220,13 @@ const LevelChecksums FeatureLevel = 29
 // LevelBrokerTLS makes brokers refuse to encrypt a connection between them with anything but TLS. An older broker has only
 // the legacy channel.
 const LevelBrokerTLS FeatureLevel = 30
+
+// LevelRemovedSettings allows a topic's removed retention settings to stay in force for a while. An older broker cannot
+// read that record.
+const LevelRemovedSettings FeatureLevel = 31
+
+// LevelSchemaChecks allows a topic to refuse records without a registered schema id. An older leader would accept them.
+const LevelSchemaChecks FeatureLevel = 32
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
