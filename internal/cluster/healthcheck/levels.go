@@ -105,6 +105,10 @@ func featuresFromLevel15(level int) []string {
 		return []string{"the retry of a deleted or compacted batch is recognised also after a restart, and by a new replica"}
 	case 30:
 		return []string{"brokers refuse to encrypt their connections with anything but TLS 1.3"}
+	case 31:
+		return []string{"a retention setting that a tool removes from a topic stays in force for topic.delete.retention.ms"}
+	case 32:
+		return []string{"a topic can refuse records without a registered schema id"}
 	}
 	return nil
 }
