@@ -7,10 +7,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ApiVersionsRequest is the request of key 18 (ApiVersions), versions 0 to 4.
+// ApiVersionsRequest is the request of key 18 (ApiVersions), versions 0 to 5.
 type ApiVersionsRequest struct {
-	ClientSoftwareName    string // since version 3
-	ClientSoftwareVersion string // since version 3
+	ClientSoftwareName    string  // since version 3
+	ClientSoftwareVersion string  // since version 3
+	ClusterID             *string // since version 5, nil is null
+	NodeID                int32   // since version 5, default -1
 }
 
 // NewApiVersionsRequest returns the defaults.
@@ -21,7 +23,7 @@ func NewApiVersionsRequest() (v ApiVersionsRequest) {
 
 // Default sets every field to its default.
 func (v *ApiVersionsRequest) Default() {
-	*v = ApiVersionsRequest{}
+	*v = ApiVersionsRequest{NodeID: -1}
 }
 
 // Key returns KeyApiVersions.
@@ -53,6 +55,12 @@ func (v *ApiVersionsRequest) decode(r *bin.Reader, version int16, flex bool) {
 	if version >= 3 {
 		v.ClientSoftwareVersion = r.String(flex)
 	}
+	if version >= 5 {
+		v.ClusterID = r.NullableString(flex)
+	}
+	if version >= 5 {
+		v.NodeID = r.Int32()
+	}
 	if flex {
 		r.SkipTags()
 	}
@@ -65,13 +73,19 @@ func (v *ApiVersionsRequest) append(dst []byte, version int16, flex bool) []byte
 	if version >= 3 {
 		dst = bin.AppendString(dst, v.ClientSoftwareVersion, flex)
 	}
+	if version >= 5 {
+		dst = bin.AppendNullableString(dst, v.ClusterID, flex)
+	}
+	if version >= 5 {
+		dst = bin.AppendInt32(dst, v.NodeID)
+	}
 	if flex {
 		dst = append(dst, 0)
 	}
 	return dst
 }
 
-// ApiVersionsResponse is the response of key 18 (ApiVersions), versions 0 to 4.
+// ApiVersionsResponse is the response of key 18 (ApiVersions), versions 0 to 5.
 type ApiVersionsResponse struct {
 	ApiKeys                []ApiVersionsResponseApiKey
 	SupportedFeatures      []ApiVersionsResponseSupportedFeature // tag 0

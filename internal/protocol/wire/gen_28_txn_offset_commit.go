@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TxnOffsetCommitRequest is the request of key 28 (TxnOffsetCommit), versions 0 to 5.
+// TxnOffsetCommitRequest is the request of key 28 (TxnOffsetCommit), versions 0 to 6.
 type TxnOffsetCommitRequest struct {
 	TransactionalID string
 	Group           string
@@ -37,7 +37,7 @@ func (*TxnOffsetCommitRequest) isRequest() {}
 
 // Decode replaces v with the message in body, see Message.
 func (v *TxnOffsetCommitRequest) Decode(body []byte, version int16) error {
-	r, err := begin(KeyTxnOffsetCommit, version, body, 17)
+	r, err := begin(KeyTxnOffsetCommit, version, body, 24)
 	if err != nil {
 		return err
 	}
@@ -104,8 +104,9 @@ func (v *TxnOffsetCommitRequest) append(dst []byte, version int16, flex bool) []
 
 // TxnOffsetCommitRequestTopic is one element of TxnOffsetCommitRequest.Topics.
 type TxnOffsetCommitRequestTopic struct {
-	Topic      string
+	Topic      string // versions 0 to 5
 	Partitions []TxnOffsetCommitRequestTopicPartition
+	TopicID    [16]byte // since version 6
 }
 
 // NewTxnOffsetCommitRequestTopic returns the defaults.
@@ -120,7 +121,12 @@ func (v *TxnOffsetCommitRequestTopic) Default() {
 }
 
 func (v *TxnOffsetCommitRequestTopic) decode(r *bin.Reader, version int16, flex bool) {
-	v.Topic = r.String(flex)
+	if version <= 5 {
+		v.Topic = r.String(flex)
+	}
+	if version >= 6 {
+		v.TopicID = r.UUID()
+	}
 	v.Partitions = list[TxnOffsetCommitRequestTopicPartition](r, r.Count(flex, least(flex, 18, 14)))
 	for i := range v.Partitions {
 		v.Partitions[i].decode(r, version, flex)
@@ -134,7 +140,12 @@ func (v *TxnOffsetCommitRequestTopic) decode(r *bin.Reader, version int16, flex 
 }
 
 func (v *TxnOffsetCommitRequestTopic) append(dst []byte, version int16, flex bool) []byte {
-	dst = bin.AppendString(dst, v.Topic, flex)
+	if version <= 5 {
+		dst = bin.AppendString(dst, v.Topic, flex)
+	}
+	if version >= 6 {
+		dst = bin.AppendUUID(dst, v.TopicID)
+	}
 	dst = bin.AppendCount(dst, len(v.Partitions), flex)
 	for i := range v.Partitions {
 		dst = v.Partitions[i].append(dst, version, flex)
@@ -190,7 +201,7 @@ func (v *TxnOffsetCommitRequestTopicPartition) append(dst []byte, version int16,
 	return dst
 }
 
-// TxnOffsetCommitResponse is the response of key 28 (TxnOffsetCommit), versions 0 to 5.
+// TxnOffsetCommitResponse is the response of key 28 (TxnOffsetCommit), versions 0 to 6.
 type TxnOffsetCommitResponse struct {
 	Topics         []TxnOffsetCommitResponseTopic
 	ThrottleMillis int32
@@ -217,7 +228,7 @@ func (v *TxnOffsetCommitResponse) SetThrottle(millis int32) { v.ThrottleMillis =
 
 // Decode replaces v with the message in body, see Message.
 func (v *TxnOffsetCommitResponse) Decode(body []byte, version int16) error {
-	r, err := begin(KeyTxnOffsetCommit, version, body, 17)
+	r, err := begin(KeyTxnOffsetCommit, version, body, 24)
 	if err != nil {
 		return err
 	}
@@ -260,8 +271,9 @@ func (v *TxnOffsetCommitResponse) append(dst []byte, version int16, flex bool) [
 
 // TxnOffsetCommitResponseTopic is one element of TxnOffsetCommitResponse.Topics.
 type TxnOffsetCommitResponseTopic struct {
-	Topic      string
+	Topic      string // versions 0 to 5
 	Partitions []TxnOffsetCommitResponseTopicPartition
+	TopicID    [16]byte // since version 6
 }
 
 // NewTxnOffsetCommitResponseTopic returns the defaults.
@@ -276,7 +288,12 @@ func (v *TxnOffsetCommitResponseTopic) Default() {
 }
 
 func (v *TxnOffsetCommitResponseTopic) decode(r *bin.Reader, version int16, flex bool) {
-	v.Topic = r.String(flex)
+	if version <= 5 {
+		v.Topic = r.String(flex)
+	}
+	if version >= 6 {
+		v.TopicID = r.UUID()
+	}
 	v.Partitions = list[TxnOffsetCommitResponseTopicPartition](r, r.Count(flex, least(flex, 7, 6)))
 	for i := range v.Partitions {
 		v.Partitions[i].decode(r, version, flex)
@@ -290,7 +307,12 @@ func (v *TxnOffsetCommitResponseTopic) decode(r *bin.Reader, version int16, flex
 }
 
 func (v *TxnOffsetCommitResponseTopic) append(dst []byte, version int16, flex bool) []byte {
-	dst = bin.AppendString(dst, v.Topic, flex)
+	if version <= 5 {
+		dst = bin.AppendString(dst, v.Topic, flex)
+	}
+	if version >= 6 {
+		dst = bin.AppendUUID(dst, v.TopicID)
+	}
 	dst = bin.AppendCount(dst, len(v.Partitions), flex)
 	for i := range v.Partitions {
 		dst = v.Partitions[i].append(dst, version, flex)
