@@ -73,9 +73,9 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 			t.Errorf("topic setting %s is missing", name)
 		}
 	}
-	if got := len(config.TopicKeys()); got != len(names)+7 {
+	if got := len(config.TopicKeys()); got != len(names)+15 {
 		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, balance.continuous.exclude, durability, "+
-			"leader.racks and the two of retention.groups", got)
+			"leader.racks, the two of retention.groups and the eight of schema id validation", got)
 	}
 }
 

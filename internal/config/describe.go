@@ -56,7 +56,7 @@ func (b *Broker) DescribeTopic(overrides map[string]string, replicationFactor in
 			}
 			competing = append(competing, b.competing(s.Name)...)
 		}
-		if k.Deprecated && len(competing) == 0 {
+		if (k.Deprecated || k.OnlyWhereSet) && len(competing) == 0 {
 			continue
 		}
 		if text, ok := k.fallback(derived); ok {

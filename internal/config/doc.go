@@ -41,6 +41,7 @@
 //	coordinators.go  the settings of transactions, and of groups of the consumer protocol
 //	group.go         the settings of single groups
 //	retention_groups.go  the groups that retention waits for
+//	schema_validation.go  the topic settings that demand registered schema ids
 //	mirror.go        links, and what a mirror takes from its source
 //	archive.go       backups, and their stores
 //	tiering.go       the settings of tiered storage

@@ -158,6 +158,7 @@ func resolveTopic(b *Broker, overrides map[string]string) (t Topic, problems []I
 	// Keep the groups even if the list is invalid, because DeleteRecords must not pass the committed offsets of
 	// these groups.
 	t.Groups = ParseGroups(overrides[GroupsKey])
+	t.SchemaValidation, problems = SchemaValidation(overrides), append(problems, vendorConflicts(overrides)...)
 	_, own := overrides["min.insync.replicas"]
 	t.MinISRBounded = t.MinISR > 0 && !own
 	if t.MinCompactionLagMs > t.MaxCompactionLagMs {

@@ -46,6 +46,8 @@ type Key struct {
 	PerListener bool
 	// Deprecated settings are listed only where somebody has set them.
 	Deprecated bool
+	// OnlyWhereSet topic settings are described only where somebody has set them, because Apache Kafka lacks them.
+	OnlyWhereSet bool
 	// Fixed topic settings accept only their default, and are never stored: an older broker pauses retention for a
 	// topic with a setting that it does not know.
 	Fixed bool
@@ -209,7 +211,7 @@ func distance(a, b string) int {
 }
 
 var (
-	topicIndex  = newIndex(topicTable)
+	topicIndex  = newIndex(topicTable, schemaValidationTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
 		brokerLaterTable, growthTable, continuousBalanceTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable,
 		shareBrokerTable, consoleOIDCTable, replicaFetchTable,

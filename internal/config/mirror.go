@@ -110,6 +110,9 @@ var mirroredSettings = map[string]*string{
 // is true, the keys include retention.groups and retention.groups.max.ms.
 func MirroredKeys(standby bool) []string {
 	keys := slices.Sorted(maps.Keys(mirroredSettings))
+	for _, k := range schemaValidationTable {
+		keys = append(keys, k.Name)
+	}
 	if standby {
 		keys = append(keys, GroupsKey, GroupsMaxKey)
 	}
@@ -120,7 +123,7 @@ func MirroredKeys(standby bool) []string {
 // Keys that are absent from the result must be left unset on the mirror.
 func MirrorSettings(ofSource map[string]string, standby bool) map[string]string {
 	settings := map[string]string{}
-	for _, key := range MirroredKeys(standby) {
+	for _, key := range slices.DeleteFunc(MirroredKeys(standby), IsSchemaValidationKey) {
 		value, stated := ofSource[key]
 		switch {
 		case stated && ValidateTopic(map[string]string{key: value}) == nil && (value != "" || key == "cleanup.policy"):
@@ -132,5 +135,7 @@ func MirrorSettings(ofSource map[string]string, standby bool) map[string]string 
 	if ValidateTopic(settings) != nil { // The only possible conflict is between the minimum and the maximum compaction lag.
 		settings["max.compaction.lag.ms"] = maxLong
 	}
+	maps.Copy(settings, keyValidation.mirrored(ofSource))
+	maps.Copy(settings, valueValidation.mirrored(ofSource))
 	return settings
 }

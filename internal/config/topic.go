@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 // AcksPolicy is the setting acks.policy.
@@ -100,6 +101,8 @@ type Topic struct {
 	LeaderThrottled, FollowerThrottled ReplicaList
 
 	Tiering Tiering
+
+	SchemaValidation schema.Validation
 
 	Unarchived  bool // archive.enable is false
 	DeadLetters bool // share groups may write their dead letters to it

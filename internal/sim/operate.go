@@ -85,7 +85,7 @@ var menus = sync.OnceValue(func() []*operator.Menu {
 	return operator.Menus("message.", "compression.type", "segment.bytes", "min.insync.replicas", "durability", "node.id", "broker.id",
 		"replication.factor", "log.min.isr", config.FloorPrefix,
 		config.ReplaceAfterKey, config.MoveRateKey, config.MoveFillKey, config.DeletedKeptForKey, config.PurgeFillKey,
-		"balance.continuous.")
+		"balance.continuous.", "confluent.", "redpanda.")
 })
 
 // alterSetting sets or removes a random setting of the topic, the cluster or one broker.

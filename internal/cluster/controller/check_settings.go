@@ -56,6 +56,11 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		if err := d.needLevel(dynamicSince[key], key); err != nil {
 			return err
 		}
+		if config.IsSchemaValidationKey(key) {
+			if err := d.needLevel(meta.LevelSchemaChecks, key); err != nil {
+				return err
+			}
+		}
 		if config.CapWarning(key, set[key]) != "" {
 			if err := d.needLevel(meta.LevelKeepsKnown, "so high a "+key); err != nil {
 				return err

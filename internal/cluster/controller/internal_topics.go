@@ -107,6 +107,8 @@ func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	case settings.Groups != "":
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: it cannot wait for groups, so leave %s out", name, contentOf(name),
 			config.GroupsKey)
+	case settings.SchemaValidation.IsOn():
+		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its records have no schema ids to validate", name, contentOf(name))
 	case settings.Durability == config.DurabilityPageCache:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its durability must be fsync", name, contentOf(name))
 	case settings.Unarchived && name == kafka.SchemasTopic:

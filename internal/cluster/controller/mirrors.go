@@ -113,7 +113,7 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 		return nil
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: c.Replicas}
-	settings := config.MirrorSettings(t.Settings, phase == meta.Standby)
+	settings := mirrorSettings(d.image, t.Settings, phase == meta.Standby)
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(settings[key])})
 	}
@@ -195,10 +195,19 @@ func Compacts(settings map[string]string) bool {
 	return strings.Contains(settings["cleanup.policy"], "compact")
 }
 
+// mirrorSettings is config.MirrorSettings without the settings that the feature level does not allow yet.
+func mirrorSettings(image *meta.Image, ofSource map[string]string, standby bool) map[string]string {
+	settings := config.MirrorSettings(ofSource, standby)
+	if image.FeatureLevel() < meta.LevelSchemaChecks {
+		maps.DeleteFunc(settings, func(key, _ string) bool { return config.IsSchemaValidationKey(key) })
+	}
+	return settings
+}
+
 // WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
 // source topic. A tiered mirror stays uncompacted, because its evicted records cannot be compacted.
 func WithSourceSettings(image *meta.Image, t *meta.Topic, ofSource map[string]string) map[string]string {
-	after := config.MirrorSettings(ofSource, t.Mirror.IsStandby())
+	after := mirrorSettings(image, ofSource, t.Mirror.IsStandby())
 	followed := config.MirroredKeys(t.Mirror.IsStandby())
 	for key, value := range t.Configs {
 		if !slices.Contains(followed, key) {

@@ -166,8 +166,9 @@ func TestUncopied(t *testing.T) {
 	got := uncopied(map[string]string{"retention.ms": "5", "flush.ms": "9223372036854775807", "min.insync.replicas": "1",
 		"remote.storage.enable": "true", "preallocate": "false", "confluent.key.schema.validation": "false",
 		"confluent.value.schema.validation": "true", "delete.retention.ms": "soon", "segment.bytes": "14", "segment.index.bytes": "70",
-		"unclean.leader.election.enable": "true"})
-	want := []string{"confluent.value.schema.validation=true is no setting", "delete.retention.ms=soon is not valid here, and becomes",
+		"unclean.leader.election.enable": "true", "confluent.tier.enable": "true", "confluent.key.subject.name.strategy": "Own"})
+	want := []string{"confluent.key.subject.name.strategy=Own is not copied", "confluent.tier.enable=true is no setting",
+		"delete.retention.ms=soon is not valid here, and becomes",
 		"remote.storage.enable=true is not copied, so the mirror keeps the whole history",
 		"segment.bytes=14 is not valid here, and gets the default", "segment.index.bytes=70 is not copied",
 		"unclean.leader.election.enable=true has no effect"}

@@ -22,6 +22,10 @@ func uncopied(ofSource map[string]string) (texts []string) {
 		case isSet && here == value:
 		case isSet:
 			text = fmt.Sprintf("is not valid here, and becomes %q", here)
+		case config.IsSchemaValidationKey(name):
+			if value != "" && !config.IsSchemaValidationDefault(name, value) {
+				text = "is not copied, because the validation of schema ids is off at the source, or has a strategy that Holdfast lacks"
+			}
 		case slices.Contains(keys, name):
 			text = "is not valid here, and gets the default of this cluster"
 		case name == mirrorcall.CopyingKey:

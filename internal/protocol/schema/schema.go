@@ -49,7 +49,7 @@ func (s *Sum) UnmarshalText(text []byte) error {
 func (s Sum) GUID() string {
 	b := s[16:]
 	b[6], b[8] = b[6]&0x0f|0x80, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return formatGUID([16]byte(b))
 }
 
 // IDs returns the infinite sequence of candidate ids for a schema with this sum. The schema gets the first

@@ -23,6 +23,7 @@ import (
 var menus = model.Menus(
 	"node.id", "broker.id", // These would change the broker's identity.
 	"security.mode", "max.connections", // These would lock the operator out.
+	"confluent.", "redpanda.", // The rig's records have no schema ids.
 	// These control how long the cluster waits for a dead broker.
 	"broker.session.timeout.ms", "broker.heartbeat.interval.ms", "replica.lag.time.max.ms",
 	"controlled.shutdown.max.wait.ms", "offsets.commit.timeout.ms", "queued.max.request.bytes", "connections.max.idle.ms",
