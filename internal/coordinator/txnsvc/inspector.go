@@ -241,6 +241,10 @@ func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	question, here, _ := in.lookUp(at, by)
 	found, _ := in.askForOperator(ctx, question, txnmarker.Query)
 	if a := txnmarker.RefuseIfInDoubt(found, question, here != nil, coordinatorEpoch); a.Code != kafka.ErrNone {
+		if a.Code.Retriable() && coordinatorEpoch >= 0 {
+			// Only the query has failed, so a retry is safe. Java retries this code, but none of a coordinator.
+			a.Code = kafka.ErrBrokerNotAvailable
+		}
 		return Result{Code: a.Code, Message: a.Message, TransactionalID: a.TransactionalID}
 	}
 	return in.end(ctx, at, by, commit, 0)

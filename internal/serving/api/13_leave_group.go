@@ -24,6 +24,12 @@ func (a *API) leaveGroup(r *Request) (*Reply, Pending) {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.LeaveGroupResponse{ErrorCode: int16(parts[0].Code)}
 		}
-		return parts[0].Value.(*wire.LeaveGroupResponse)
+		out := parts[0].Value.(*wire.LeaveGroupResponse)
+		for _, m := range out.Members {
+			if kafka.ErrorCode(m.ErrorCode).Retriable() { // Clients retry only an error of the whole request.
+				out.ErrorCode = m.ErrorCode
+			}
+		}
+		return out
 	}, a.o.Coord.Leave(g.waiter, r.Header.Version, &q))
 }

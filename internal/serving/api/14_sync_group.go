@@ -5,7 +5,7 @@ package api
 //	3 static members (KIP-345); 4 flexible; 5 protocol type and name (KIP-559)
 //
 // Behaviours: members wait for their leader's assignment, which is durable before
-// anybody hears of it.
+// anybody hears of it. The response is never COORDINATOR_LOAD_IN_PROGRESS, which makes Java's poll() throw.
 
 import (
 	"time"
@@ -29,9 +29,19 @@ func (a *API) syncGroup(r *Request) (*Reply, Pending) {
 	g := a.newGrouped(r, 1, syncWait)
 	g.members = true
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
-		if parts[0].Code != kafka.ErrNone {
-			return &wire.SyncGroupResponse{ErrorCode: int16(parts[0].Code)}
+		code := parts[0].Code
+		switch code {
+		case kafka.ErrNone:
+			out := parts[0].Value.(*wire.SyncGroupResponse)
+			if out.ErrorCode != int16(kafka.ErrCoordinatorLoadInProgress) {
+				return out
+			}
+			// The coordinator lacks memory or current metadata. A new JoinGroup may succeed at once, so this response
+			// has to make the client back off.
+			code = kafka.ErrCoordinatorNotAvailable
+		case kafka.ErrCoordinatorLoadInProgress:
+			code = kafka.ErrRebalanceInProgress // As in Kafka. The client backs off when its JoinGroup meets the load.
 		}
-		return parts[0].Value.(*wire.SyncGroupResponse)
+		return &wire.SyncGroupResponse{ErrorCode: int16(code)}
 	}, a.o.Coord.Sync(g.waiter, &q))
 }

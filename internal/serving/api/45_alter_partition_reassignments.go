@@ -65,6 +65,9 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 	}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
 		reply, err := a.reassign(ctx, r, command, q.Intent)
+		if codeOf(err) == kafka.ErrNotController { // Clients retry only an error of the whole request.
+			out.ErrorCode, out.ErrorMessage = int16(kafka.ErrNotController), new(reasonOf(err))
+		}
 		next := 0
 		for _, t := range q.Topics {
 			w := wire.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}

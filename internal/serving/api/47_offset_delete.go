@@ -28,6 +28,13 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 			return &wire.OffsetDeleteResponse{ErrorCode: int16(parts[0].Code)}
 		}
 		out := parts[0].Value.(*wire.OffsetDeleteResponse)
+		for _, t := range out.Topics {
+			for _, p := range t.Partitions {
+				if kafka.ErrorCode(p.ErrorCode).Retriable() { // Clients retry only an error of the whole request.
+					return &wire.OffsetDeleteResponse{ErrorCode: p.ErrorCode}
+				}
+			}
+		}
 		if out.ErrorCode == 0 {
 			out.Topics = append(out.Topics, refused...)
 		}

@@ -10,6 +10,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - Any listener of a broker answers it.
+//   - A broker that reaches no leader answers NOT_CONTROLLER, which Java 4 retries. Kafka waits for a leader.
 //   - Offsets are those of our own metadata log, and directory ids are always
 //     known.
 
@@ -89,7 +90,7 @@ func (a *API) quorumState(d quorum.Description, out *wire.DescribeQuorumResponse
 		if d.Leader == kafka.NoBroker {
 			why = fmt.Sprintf("the quorum has no leader: a majority of its %d voters must be running", len(d.Voters))
 		}
-		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrNotLeaderOrFollower), &why
+		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrNotController), &why
 		return
 	}
 	out.LeaderID, out.LeaderEpoch, out.HighWatermark = int32(d.Leader), int32(d.Term), int64(d.HighWatermark)

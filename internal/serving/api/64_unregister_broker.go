@@ -30,7 +30,11 @@ func (a *API) unregisterBroker(r *Request) (*Reply, Pending) {
 	}
 	return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 		if _, err := a.submitFor(ctx, r, controller.UnregisterBroker{Broker: kafka.BrokerID(q.BrokerID)}); err != nil {
-			return answer(codeOf(err), reasonOf(err))
+			code := codeOf(err)
+			if code == kafka.ErrNotController {
+				code = kafka.ErrRequestTimedOut // Java retries this request after no other code.
+			}
+			return answer(code, reasonOf(err))
 		}
 		return answer(kafka.ErrNone, "")
 	})

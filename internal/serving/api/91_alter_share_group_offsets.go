@@ -43,10 +43,10 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	}, g.inTime(r, func() *groupsvc.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
 }
 
-// The request for a log's offsets is retried, because a newly elected leader needs a moment to learn the end of its
-// log.
+// The request for a log's offsets is retried for long enough to outlast a leader election, because clients do not
+// retry the error of a partition.
 const (
-	clampAttempts   = 3
+	clampRetryFor   = 5 * time.Second
 	clampRetryDelay = 500 * time.Millisecond
 )
 
@@ -56,8 +56,9 @@ const (
 func (a *API) clampToLogs(group string, targets []sharegroup.ResetTarget) (fitted, unknown []sharegroup.ResetTarget) {
 	ctx, end := inReader()
 	defer end()
+	began := a.o.Clock.Now()
 	fitted, unknown = a.clampOnce(ctx, nil, targets)
-	for round := 1; round < clampAttempts && len(unknown) > 0 && clock.Wait(ctx, a.o.Clock, clampRetryDelay, nil); round++ {
+	for len(unknown) > 0 && a.o.Clock.Since(began) < clampRetryFor && clock.Wait(ctx, a.o.Clock, clampRetryDelay, nil) {
 		fitted, unknown = a.clampOnce(ctx, fitted, unknown)
 	}
 	a.addExpired(ctx, group, fitted)
