@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestGroupDescribe_NamesTheTransactionWithPendingOffsets(t *testing.T) {
@@ -23,6 +25,7 @@ func TestGroupDescribe_NamesTheTransactionWithPendingOffsets(t *testing.T) {
 	}
 	q.TransactionalID, q.Group, p.Partition, p.Offset = "stalled", "g", 1, 7
 	q.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "in", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}}}
+	q.Topics[0].TopicID = brokertest.TopicID(t, cl, "in")
 	await(t, "the offset is pending", func() bool {
 		answer, err := q.RequestWith(t.Context(), cl)
 		return err == nil && answer.Topics[0].Partitions[0].ErrorCode == 0

@@ -74,7 +74,7 @@ func TestUserGroups_AreForwarded(t *testing.T) {
 					at = fmt.Sprintf("broker%d:9092", broker)
 				}
 				return host.Dial(ctx, at, admin.User{Principal: user, Groups: groups}, netip.MustParseAddrPort("192.0.2.7:1"))
-			}))
+			}), kgo.ClientID("holdfast-console"))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -121,7 +121,7 @@ func TestDisplayName_IsRecordedWithADeletion(t *testing.T) {
 			at, user := fmt.Sprintf("broker%d:9092", broker), admin.User{Principal: "User:root", DisplayName: "Ann (Payments)"}
 			cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
 				return host.Dial(ctx, at, user, netip.MustParseAddrPort("192.0.2.7:1"))
-			}))
+			}), kgo.ClientID("holdfast-console"))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -242,16 +242,12 @@ func (c *Consumers) load(o *operation) {
 	c.replay = groupconsumer.Replay{}
 }
 
-// commitHasMemberEpoch is the first version of OffsetCommit whose generation field may hold a member epoch. All
-// versions of TxnOffsetCommit are below this number.
-const commitHasMemberEpoch = 9
-
 // checkCommit returns ErrNone if the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit
 // offsets for the partitions in `topics`.
 func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
 	commit := groupconsumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
 	code := g.consumer.CheckCommit(commit)
-	if code == kafka.ErrStaleMemberEpoch && r.Version < commitHasMemberEpoch {
+	if code == kafka.ErrStaleMemberEpoch && !r.knowsConsumerErrors() {
 		return kafka.ErrIllegalGeneration
 	}
 	return code

@@ -11,9 +11,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// commitNamesMissing is the first version of OffsetCommit that is told that a
-// group does not exist.
-const commitNamesMissing = 9
+// knowsConsumerErrors reports whether the request's version has the errors GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+// Older versions get ILLEGAL_GENERATION for both.
+func (r *CommitRequest) knowsConsumerErrors() bool {
+	const firstOffsetCommit, firstTxnOffsetCommit = 9, 6
+	if r.isInTransaction {
+		return r.Version >= firstTxnOffsetCommit
+	}
+	return r.Version >= firstOffsetCommit
+}
 
 // Commit handles OffsetCommit. The reply waits until the offsets are in the log.
 func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effects {
@@ -65,7 +71,7 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return nil, kafka.ErrGroupIDNotFound
 	case g == nil && r.Generation < 0:
 		return o.newGroup(r.Group), kafka.ErrNone
-	case g == nil && r.Version >= commitNamesMissing:
+	case g == nil && r.knowsConsumerErrors():
 		return nil, kafka.ErrGroupIDNotFound
 	case g == nil:
 		return nil, kafka.ErrIllegalGeneration

@@ -39,6 +39,7 @@ func (m *Machine) CommitInTransaction(now kafka.Timestamp, call CallID, r TxnCom
 		o.reply(call, OldConnection{})
 		return o.finish()
 	}
+	r.isInTransaction = true
 	g, code := o.checkTxnMember(&r.CommitRequest)
 	if code == kafka.ErrNone && !o.hasRoomFor(g, &r) {
 		code = kafka.ErrInvalidCommitOffsetSize
@@ -47,7 +48,6 @@ func (m *Machine) CommitInTransaction(now kafka.Timestamp, call CallID, r TxnCom
 		o.reply(call, refuseCommit(&r.CommitRequest, code))
 		return o.finish()
 	}
-	r.isInTransaction = true
 	entries, response := o.writeOffsets(g, &r.CommitRequest)
 	for _, e := range entries {
 		m.transactions.add(g, e.tp, pendingOffset{committed: e.value, producer: r.Producer})
@@ -75,6 +75,8 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return nil, kafka.ErrGroupIDNotFound
 	case g == nil && r.Generation < 0:
 		return o.newGroup(r.Group), kafka.ErrNone
+	case g == nil && r.knowsConsumerErrors():
+		return nil, kafka.ErrGroupIDNotFound
 	case g == nil:
 		return nil, kafka.ErrIllegalGeneration
 	case r.Generation < 0 && (g.phase == empty || r.MemberID == "" && r.InstanceID == nil):

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// DeleteGroupsRequest is the request of key 42 (DeleteGroups), versions 0 to 2.
+// DeleteGroupsRequest is the request of key 42 (DeleteGroups), versions 0 to 3.
 type DeleteGroupsRequest struct {
 	Groups      []string
 	AcceptGroup string                        // tag 100
@@ -145,7 +145,7 @@ func (v *DeleteGroupsRequestAccepted) append(dst []byte, version int16, flex boo
 	return dst
 }
 
-// DeleteGroupsResponse is the response of key 42 (DeleteGroups), versions 0 to 2.
+// DeleteGroupsResponse is the response of key 42 (DeleteGroups), versions 0 to 3.
 type DeleteGroupsResponse struct {
 	Groups         []DeleteGroupsResponseGroup
 	ThrottleMillis int32
@@ -172,7 +172,7 @@ func (v *DeleteGroupsResponse) SetThrottle(millis int32) { v.ThrottleMillis = mi
 
 // Decode replaces v with the message in body, see Message.
 func (v *DeleteGroupsResponse) Decode(body []byte, version int16) error {
-	r, err := begin(KeyDeleteGroups, version, body, 8)
+	r, err := begin(KeyDeleteGroups, version, body, 12)
 	if err != nil {
 		return err
 	}
@@ -215,8 +215,9 @@ func (v *DeleteGroupsResponse) append(dst []byte, version int16, flex bool) []by
 
 // DeleteGroupsResponseGroup is one element of DeleteGroupsResponse.Groups.
 type DeleteGroupsResponseGroup struct {
-	Group     string
-	ErrorCode int16
+	Group        string
+	ErrorMessage *string // since version 3, nil is null
+	ErrorCode    int16
 }
 
 // NewDeleteGroupsResponseGroup returns the defaults.
@@ -233,6 +234,9 @@ func (v *DeleteGroupsResponseGroup) Default() {
 func (v *DeleteGroupsResponseGroup) decode(r *bin.Reader, version int16, flex bool) {
 	v.Group = r.String(flex)
 	v.ErrorCode = r.Int16()
+	if version >= 3 {
+		v.ErrorMessage = r.NullableString(flex)
+	}
 	if flex {
 		r.SkipTags()
 	}
@@ -241,6 +245,9 @@ func (v *DeleteGroupsResponseGroup) decode(r *bin.Reader, version int16, flex bo
 func (v *DeleteGroupsResponseGroup) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendString(dst, v.Group, flex)
 	dst = bin.AppendInt16(dst, v.ErrorCode)
+	if version >= 3 {
+		dst = bin.AppendNullableString(dst, v.ErrorMessage, flex)
+	}
 	if flex {
 		dst = append(dst, 0)
 	}

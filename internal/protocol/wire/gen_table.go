@@ -147,7 +147,7 @@ var apis = [...]API{
 	39: {Key: KeyRenewDelegationToken, Name: "RenewDelegationToken", MaxVersion: 2, FlexibleSince: 2, FrameCap: 16777216, DecodeFactor: 2},
 	40: {Key: KeyExpireDelegationToken, Name: "ExpireDelegationToken", MaxVersion: 2, FlexibleSince: 2, FrameCap: 16777216, DecodeFactor: 2},
 	41: {Key: KeyDescribeDelegationToken, Name: "DescribeDelegationToken", MaxVersion: 3, FlexibleSince: 2, FrameCap: 4784128, DecodeFactor: 14},
-	42: {Key: KeyDeleteGroups, Name: "DeleteGroups", MaxVersion: 2, FlexibleSince: 2, FrameCap: 3342336, DecodeFactor: 20},
+	42: {Key: KeyDeleteGroups, Name: "DeleteGroups", MaxVersion: 3, FlexibleSince: 2, FrameCap: 3342336, DecodeFactor: 20},
 	43: {Key: KeyElectLeaders, Name: "ElectLeaders", MaxVersion: 2, FlexibleSince: 2, FrameCap: 3932160, DecodeFactor: 17},
 	44: {Key: KeyIncrementalAlterConfigs, Name: "IncrementalAlterConfigs", MaxVersion: 1, FlexibleSince: 1, FrameCap: 4456448, DecodeFactor: 15},
 	45: {Key: KeyAlterPartitionAssignments, Name: "AlterPartitionReassignments", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3932160, DecodeFactor: 17},

@@ -57,9 +57,10 @@ type committing struct {
 func newCommitting(a *API, r *Request, q *wire.OffsetCommitRequest) *committing {
 	c := &committing{q: q, names: make([]string, len(q.Topics)), refused: make([]map[int32]kafka.ErrorCode, len(q.Topics))}
 	image := a.o.Quorum.Image()
+	byID := r.Header.Version >= 10 || r.Header.Key == wire.KeyTxnOffsetCommit && r.Header.Version >= txnCommitHasTopicIDs
 	for i := range q.Topics {
 		in := &q.Topics[i]
-		t, code := a.topicOf(r, image, in.Topic, in.TopicID, r.Header.Version >= 10)
+		t, code := a.topicOf(r, image, in.Topic, in.TopicID, byID)
 		out := wire.OffsetCommitRequestTopic{}
 		if t != nil {
 			out.Topic, out.TopicID = t.Name, t.ID

@@ -1,9 +1,10 @@
 package api
 
-// ApiVersions, key 18, versions 0 to 4.
+// ApiVersions, key 18, versions 0 to 5.
 //
 //	3  flexible; the client's software name and version (KIP-511); features
 //	4  feature levels of 0 allowed
+//	5  the cluster and the broker that the client means to reach; REBOOTSTRAP_REQUIRED (KIP-1242)
 //
 // Behaviours: an unsupported version is answered in version 0 with the versions of this
 // request only, so that the client asks again. But for telemetry, the list is the same for
@@ -13,6 +14,8 @@ package api
 //   - The first versions of OffsetForLeaderEpoch, CreateTopics, DeleteTopics,
 //     DescribeConfigs and DescribeLogDirs are still offered: sarama before 1.30,
 //     faust-streaming and librdkafka before 1.6 use first versions.
+//   - Holdfast's own clients never get REBOOTSTRAP_REQUIRED. A command with the broker secret dials the local broker in
+//     place of the others. The other commands must be able to report which broker answers at a wrong address.
 
 import (
 	"holdfast/internal/protocol/kafka"
@@ -25,13 +28,29 @@ func (a *API) apiVersions(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	if r.Header.Version >= 3 {
-		if !softwareName(q.ClientSoftwareName) || !softwareName(q.ClientSoftwareVersion) {
+		if code := a.checkAPIVersions(r, &q); code != kafka.ErrNone {
 			a.fail(r)
-			return respond(r, &wire.ApiVersionsResponse{ErrorCode: int16(kafka.ErrInvalidRequest)}), nil
+			return respond(r, &wire.ApiVersionsResponse{ErrorCode: int16(code), FinalizedFeaturesEpoch: -1}), nil
 		}
 		r.Conn.Software.Store(&Software{Name: q.ClientSoftwareName, Version: q.ClientSoftwareVersion})
 	}
 	return respond(r, a.versions(r.Header.Version, a.offersTelemetry(r))), nil
+}
+
+// checkAPIVersions returns the error code for a request of version 3 or later.
+func (a *API) checkAPIVersions(r *Request, q *wire.ApiVersionsRequest) kafka.ErrorCode {
+	namesCluster, namesBroker := q.ClusterID != nil, kafka.BrokerID(q.NodeID) != kafka.NoBroker
+	switch {
+	case !softwareName(q.ClientSoftwareName), !softwareName(q.ClientSoftwareVersion), namesCluster != namesBroker:
+		return kafka.ErrInvalidRequest
+	case !namesCluster, r.Conn.IsOperator(), hasOwnClientID(&r.Header):
+		return kafka.ErrNone
+	case r.Conn.NeedsLogin(): // Kafka, too, compares the ids only after SASL authentication.
+		return kafka.ErrNone
+	case kafka.BrokerID(q.NodeID) != a.o.Self, *q.ClusterID != a.o.Quorum.Image().ClusterID().String():
+		return kafka.ErrRebootstrapRequired
+	}
+	return kafka.ErrNone
 }
 
 // softwareName is KIP-511's rule for names and versions: letters, digits, dots

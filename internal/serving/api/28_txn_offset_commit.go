@@ -1,9 +1,10 @@
 package api
 
-// TxnOffsetCommit, key 28, versions 0 to 5.
+// TxnOffsetCommit, key 28, versions 0 to 6.
 //
 //	2 leader epoch (KIP-320); 3 flexible; member and generation (KIP-447); 4 TRANSACTION_ABORTABLE (KIP-890)
 //	5 transaction version 2: the group's partition of __consumer_offsets is added to the transaction implicitly
+//	6 topic ids; GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH in place of ILLEGAL_GENERATION (KIP-1319)
 //
 // Behaviours: the response is sent when the offsets are as durable as any acknowledged record. The offsets take
 // effect when the transaction commits. A transaction's first commit to a partition of __consumer_offsets is
@@ -30,6 +31,9 @@ import (
 // txnCommitAdds is the first TxnOffsetCommit version that adds the offsets partition to the transaction itself,
 // without a preceding AddOffsetsToTxn.
 const txnCommitAdds = 5
+
+// txnCommitHasTopicIDs is the first TxnOffsetCommit version that names topics by id.
+const txnCommitHasTopicIDs = 6
 
 func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending) {
 	r, plain := c.request, asOffsetCommit(q)
@@ -96,7 +100,7 @@ func (c txnCall) offsetsAnswer(q *wire.TxnOffsetCommitRequest, parts *committing
 	from, _ := o.Value.(*wire.OffsetCommitResponse)
 	out := wire.NewTxnOffsetCommitResponse()
 	for i, t := range c.a.noteCommit(c.request, parts.q, parts.response(o.Code, from)).Topics {
-		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic}
+		topic := wire.TxnOffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			// A rejected partition keeps its own error, regardless of the commit's result.
 			if code, refused := parts.refused[i][p.Partition]; refused {
@@ -115,7 +119,7 @@ func asOffsetCommit(q *wire.TxnOffsetCommitRequest) *wire.OffsetCommitRequest {
 	plain := wire.NewOffsetCommitRequest()
 	plain.Group, plain.Generation, plain.MemberID, plain.InstanceID = q.Group, q.Generation, q.MemberID, q.InstanceID
 	for _, t := range q.Topics {
-		topic := wire.OffsetCommitRequestTopic{Topic: t.Topic}
+		topic := wire.OffsetCommitRequestTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: p.Partition, Offset: p.Offset,
 				LeaderEpoch: p.LeaderEpoch, Metadata: p.Metadata})

@@ -1,8 +1,8 @@
 package api
 
-// DeleteGroups, key 42, versions 0 to 2.
+// DeleteGroups, key 42, versions 0 to 3.
 //
-//	2 flexible
+//	2 flexible; 3 an error message for each group, which is always null here
 
 import (
 	"holdfast/internal/coordinator/groupsvc"

@@ -69,9 +69,14 @@ func (d *Door) IsTurningAway() bool { return d.away.Load() }
 // would never try the next one. The client id is a hint, and grants nothing.
 func leadsToReport(h *wire.RequestHeader) bool {
 	if h.Key == wire.KeyApiVersions {
-		return h.ClientID != nil && strings.HasPrefix(*h.ClientID, "holdfast")
+		return hasOwnClientID(h)
 	}
 	return h.Key == wire.KeySASLHandshake || h.Key == wire.KeySASLAuthenticate || h.Key == wire.KeyDescribeCluster
+}
+
+// hasOwnClientID reports whether the client id is like the default one of Holdfast's commands, console and mirrors.
+func hasOwnClientID(h *wire.RequestHeader) bool {
+	return h.ClientID != nil && strings.HasPrefix(*h.ClientID, "holdfast")
 }
 
 // Admits reports whether an address may make another connection, by its quota, and counts it.

@@ -264,13 +264,13 @@ func commitTo(group string) func(*aclFixture) kmsg.Request {
 
 // txnCommitTo builds a TxnOffsetCommit request from a producer that was never initialised.
 func txnCommitTo(group string) func(*aclFixture) kmsg.Request {
-	return func(*aclFixture) kmsg.Request {
+	return func(w *aclFixture) kmsg.Request {
 		q := kmsg.NewPtrTxnOffsetCommitRequest()
 		q.TransactionalID, q.Group, q.ProducerID, q.Generation = "x", group, 7, -1
-		for _, name := range theTopics {
+		for i, id := range [][16]byte{w.t, w.u, {9}} {
 			p := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 			p.Offset, p.Metadata = 1, text("")
-			q.Topics = append(q.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: name,
+			q.Topics = append(q.Topics, kmsg.TxnOffsetCommitRequestTopic{Topic: theTopics[i], TopicID: id,
 				Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{p}})
 		}
 		return q

@@ -158,7 +158,7 @@ func TestUnread_APendingOffsetCountsOnlyIfItIsLower(t *testing.T) {
 		w := newOffsetWriter(f.TxnCluster)
 		pend := func(at int64) {
 			q := w.request(at)
-			q.Group, q.Topics[0].Topic = "g", "orders"
+			q.Group, q.Topics[0].TopicID = "g", brokertest.TopicID(f.T, w.c, "orders")
 			w.must("commit", func(ctx context.Context) (int16, error) {
 				p, err := q.RequestWith(ctx, w.c)
 				if err != nil {

@@ -94,8 +94,10 @@ func (w *offsetWriter) write(at int64) {
 	if w.f.Version == 1 {
 		w.add()
 	}
+	q := w.request(at)
+	q.Topics[0].TopicID = brokertest.TopicID(w.f.T, w.c, "a")
 	w.must(fmt.Sprint("commit offset ", at), func(ctx context.Context) (int16, error) {
-		p, err := w.request(at).RequestWith(ctx, w.c)
+		p, err := q.RequestWith(ctx, w.c)
 		if err != nil {
 			return 0, err
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,6 +31,7 @@ type Transactor struct {
 	*kgo.Client
 	id      string
 	version Version
+	topics  kadm.TopicDetails // topics has the topic of the last offset commit.
 }
 
 // NewTransactor creates a transactional producer. It returns once earlier producers with this transactional id are
@@ -77,6 +79,13 @@ func (t *Transactor) CommitOffset(ctx context.Context, tp kafka.TopicPartition, 
 	commit.TransactionalID, commit.Group, commit.ProducerID, commit.ProducerEpoch = t.id, t.id, producer, epoch
 	commit.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: tp.Topic, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{position}}}
 	return retry(ctx, func() (int16, error) {
+		// Version 6 needs the topic's id. Without it, the broker answers with the retriable UNKNOWN_TOPIC_ID.
+		if t.version == Version2 && t.topics[tp.Topic].ID == (kadm.TopicID{}) {
+			if t.topics, err = kadm.NewClient(t.Client).ListTopics(ctx, tp.Topic); err != nil {
+				return 0, err
+			}
+		}
+		commit.Topics[0].TopicID = t.topics[tp.Topic].ID
 		got, err := commit.RequestWith(ctx, t)
 		if err != nil {
 			return 0, err

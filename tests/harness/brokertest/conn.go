@@ -24,6 +24,14 @@ func Request[T kmsg.Response](t *testing.T, c *kgo.Client, q kmsg.Request) T {
 	return got.(T)
 }
 
+// TopicID returns the id of a topic, which the newest versions of many requests need in place of its name.
+func TopicID(t *testing.T, c *kgo.Client, topic string) [16]byte {
+	t.Helper()
+	got := Request[*kmsg.MetadataResponse](t, c, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}).Topics[0]
+	WantCode(t, "the metadata of "+topic, kafka.ErrorCode(got.ErrorCode), kafka.ErrNone)
+	return got.TopicID
+}
+
 // WantCode checks an error code.
 func WantCode(t testing.TB, what string, got, want kafka.ErrorCode) {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/certs/certstest"
 	"holdfast/tests/harness/rig"
 )
@@ -84,9 +85,14 @@ func (c *Cluster) DoWithSecret(args ...string) string {
 
 // TryWithSecret runs a command of any version on broker 1's host, with the broker secret, and returns all that it prints.
 func (c *Cluster) TryWithSecret(binary string, args ...string) (string, error) {
+	return c.TryWithSecretOn(1, binary, args...)
+}
+
+// TryWithSecretOn is like TryWithSecret, on the host of any broker.
+func (c *Cluster) TryWithSecretOn(host kafka.BrokerID, binary string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
-	command := c.Host(1).Wrap(rig.Command{Path: binary, Args: args})
+	command := c.Host(host).Wrap(rig.Command{Path: binary, Args: args})
 	cmd := exec.CommandContext(ctx, command.Path, command.Args...)
 	cmd.Env = []string{"HOME=" + c.dir, "HOLDFAST_BROKER_SECRET_FILE=" + c.path(secretFile)}
 	out, err := cmd.CombinedOutput()
