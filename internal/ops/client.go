@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/internal/platform/clock"
 )
@@ -23,7 +25,11 @@ const (
 
 // Options returns the franz-go options that all clients with this configuration use.
 func (c ClientConfig) Options() []kgo.Opt {
-	return append(c.Secured.options(),
+	// In ApiVersions 5, a broker refuses a client that meant to reach another broker, and franz-go then closes all its
+	// connections. A command must stay connected, to report which broker answers at a wrong address.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.ApiVersions.Int16(), 4)
+	return append(c.Secured.options(), kgo.MaxVersions(versions),
 		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialTimeout), kgo.DisableClientMetrics(),
 		kgo.ProduceRequestTimeout(c.RequestTimeout), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(c.Overhead()))
 }

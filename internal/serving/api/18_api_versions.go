@@ -16,6 +16,7 @@ package api
 //     faust-streaming and librdkafka before 1.6 use first versions.
 //   - Holdfast's own clients never get REBOOTSTRAP_REQUIRED. A command with the broker secret dials the local broker in
 //     place of the others. The other commands must be able to report which broker answers at a wrong address.
+//     Commands now send version 4, but those of earlier releases send version 5.
 
 import (
 	"holdfast/internal/protocol/kafka"
