@@ -2,12 +2,15 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -130,13 +133,29 @@ func (a *API) submit(ctx context.Context, command controller.Command) (controlle
 	defer cancel()
 	reply, err := a.o.Quorum.Submit(asking, command)
 	if err != nil {
-		return reply, err
+		return reply, markUnknownOutcome(err)
 	}
 	logWeakDurability(a.o.Log, command, &reply)
 	ctx, cancel = context.WithTimeout(ctx, appliedWait)
 	defer cancel()
 	_ = a.o.Broker.AwaitApplied(ctx, reply.Offset)
 	return reply, nil
+}
+
+// markUnknownOutcome gives an error of Quorum.Submit the code REQUEST_TIMED_OUT if the command may have been carried out.
+// Such an error can also contain the refusal of a later attempt, which would tell the client that nothing was changed.
+func markUnknownOutcome(err error) error {
+	if errors.Is(err, quorum.ErrOutcomeUnknown) || errors.Is(err, quorum.ErrClosed) {
+		return unknownOutcome{err}
+	}
+	return err
+}
+
+type unknownOutcome struct{ error }
+
+// Unwrap puts the timeout first, where codeOf and reasonOf find it.
+func (e unknownOutcome) Unwrap() []error {
+	return []error{&controller.Error{Code: kafka.ErrRequestTimedOut, Message: e.Error()}, e.error}
 }
 
 // sideBySide calls do for 0 to n-1, each in a goroutine but the first, and returns
