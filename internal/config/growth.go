@@ -39,8 +39,9 @@ var growthTable = []Key{
 		Doc: "How full a drain or a balance may make a disk. Replacing a dead broker may fill it to 90, or to this if it is more. " +
 			"The value on the controller applies."},
 	{Name: DeletedKeptForKey, Type: Long, Default: "86400000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
-		Doc: "How long a deleted topic is kept, so that `holdfast topic undelete` can bring it back; 0: not at all. Finalising the " +
-			"upgrade of an older cluster sets it to 0. The value on the controller applies."},
+		Doc: "How long a deleted topic is kept, so that `holdfast topic undelete` can bring it back, and how long a removed topic " +
+			"setting still keeps its records; 0: not at all. Finalising the upgrade of an older cluster sets it to 0. " +
+			"The value on the controller applies."},
 	{Name: PurgeFillKey, Type: Int, Default: "85", Rule: between(10, 98), Importance: Low, Dynamic: true,
 		Doc: "How full a disk gets before the deleted topics on it are purged, the oldest first. The value on the controller applies."},
 	{Name: GroupsFillKey, Type: Int, Default: "90", Rule: between(10, 100), Importance: Low, Dynamic: true,

@@ -422,6 +422,7 @@ func (a *Conn) minISRs(ctx context.Context, topics kadm.TopicDetails) map[string
 
 // TopicSettings fetches only the settings `keys` for many topics, because all settings of 10,000 topics would be
 // 400,000 values. Topics for which no broker responds are omitted.
+// A removed setting that is still in force has its value in force.
 func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ...string) (list []kadm.ResourceConfig) {
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for _, name := range topics {
@@ -430,7 +431,7 @@ func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ..
 			continue
 		}
 		q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic,
-			ResourceName: name, ConfigNames: keys})
+			ResourceName: name, ConfigNames: withRemovedNames(keys)})
 	}
 	if len(q.Resources) == 0 {
 		return list
@@ -440,10 +441,7 @@ func TopicSettings(ctx context.Context, cl *kgo.Client, topics []string, keys ..
 			continue
 		}
 		for _, r := range shard.Resp.(*kmsg.DescribeConfigsResponse).Resources {
-			x := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode)}
-			for _, c := range r.Configs {
-				x.Configs = append(x.Configs, kadm.Config{Key: c.Name, Value: c.Value, Source: c.Source})
-			}
+			x := kadm.ResourceConfig{Name: r.ResourceName, Err: kerr.ErrorForCode(r.ErrorCode), Configs: configsInForce(r.Configs)}
 			list = append(list, x)
 		}
 	}

@@ -124,7 +124,7 @@ func (m *mirrorFeature) isSetUp(t *meta.Topic, configs func() []controller.Setti
 }
 
 func (m *mirrorFeature) alter(t *meta.Topic, changes []controller.ConfigChange) {
-	of := controller.ResourceChange{Resource: meta.TopicResource(t.Name), Changes: changes}
+	of := controller.ResourceChange{Resource: meta.TopicResource(t.Name), Changes: changes, RemoveNow: true}
 	m.w.order("settings of the mirror", controller.AlterConfigs{Resources: []controller.ResourceChange{of}})
 }
 

@@ -111,7 +111,7 @@ func (w *World) alterSetting() {
 		change.Op, change.Value, s.Value = controller.ConfigDelete, nil, "(removed)"
 	}
 	w.happened(newSetting, "%+v: %s=%s", resource, s.Key, s.Value)
-	of := controller.ResourceChange{Resource: resource, Changes: []controller.ConfigChange{change}}
+	of := controller.ResourceChange{Resource: resource, Changes: []controller.ConfigChange{change}, RemoveNow: true}
 	command := controller.AlterConfigs{Resources: []controller.ResourceChange{of}}
 	n.submit(command, func(r controller.Reply, err error) { w.note("%s: %+v %v", s.Key, r.Configs, err) })
 }

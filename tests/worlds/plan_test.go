@@ -31,6 +31,7 @@ func features() []feature {
 		{name: "undeletion", begin: beginUndeletion},
 		{name: "groups", prepare: groupSettings, begin: beginGroups},
 		{name: "added-partitions", needs: "groups", begin: beginAddedPartitions},
+		{name: "removed-settings", begin: beginRemovedSettings},
 		{name: "transactions", begin: beginTransactions},
 		{name: "queues", prepare: queueSettings, begin: beginQueues},
 		{name: "retries", prepare: retriesSettings, begin: beginRetries},

@@ -134,6 +134,10 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 	}
 	altered, grown, done := settings.Topics, growth.Topics, "would-alter"
 	if !o.dryRun {
+		if len(o.Del) > 0 && !o.yes && !a.Streams.InTTY && slices.ContainsFunc(altered, plan.TopicAlteration.MayDeleteExisting) {
+			settings.Unconfirmed = true
+			a.Talk("without --yes, a removed setting may keep its records for topic.delete.retention.ms; see `holdfast cluster health`")
+		}
 		if altered, err = settings.Apply(ctx); err != nil {
 			return err
 		}

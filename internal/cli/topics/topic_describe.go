@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -315,7 +316,8 @@ func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
 			t.Durability = *c.Value
 		}
 		row := describedConfig{Key: c.Key, Value: c.Value, Source: strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))}
-		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key)
+		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key) ||
+			strings.HasPrefix(c.Key, policy.RemovedPrefix)
 		if listed {
 			t.Configs = append(t.Configs, row)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
@@ -19,6 +20,7 @@ func (t DescribedTopic) waitingLine() string {
 	for _, c := range t.Configs {
 		values[c.Key] = display.Deref(c.Value)
 	}
+	policy.ApplyRemoved(values)
 	w := plan.ParseRetentionWait(values[config.GroupsKey], values[config.GroupsMaxKey])
 	if len(w.Groups) == 0 {
 		return ""

@@ -23,7 +23,7 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 	groups := groupSettings{d: d, count: d.image.GroupConfigCount()}
 	for _, r := range c.Resources {
 		result := ConfigResult{Resource: r.Resource}
-		kept, err := d.alter(r, &groups, c.Replace, asked[r.Resource] > 1)
+		kept, err := c.alter(d, r, &groups, asked[r.Resource] > 1)
 		if err != nil {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
@@ -67,30 +67,31 @@ func (d *decision) warnOf(r ResourceChange) string {
 }
 
 // alter decides on one resource. kept is the warning of keepUnnamed.
-func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice bool) (kept string, err *Error) {
+func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings, twice bool) (kept string, err *Error) {
 	if twice {
 		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
 	}
 	if r.Resource.Type == meta.ResourceGroup {
-		return groups.alter(r, replace)
+		return groups.alter(r, c.Replace)
 	}
 	if err := d.checkResource(r.Resource); err != nil {
 		return "", err
 	}
 	before := d.image.Config(r.Resource)
-	after, err := d.changed(r, before, replace)
+	after, err := d.changed(r, before, c.Replace)
 	if err != nil {
 		return "", err
 	}
 	if len(after) > SettingsMax {
 		return "", refuse(kafka.ErrInvalidConfig, "%d settings, at most %d", len(after), SettingsMax)
 	}
-	if replace {
+	if c.Replace {
 		kept = d.keepUnnamed(r.Resource, before, after)
 	}
 	if r.Resource.Type == meta.ResourceTopic {
 		maps.DeleteFunc(after, config.IsFixedDefault)
-		return kept, d.alterTopic(r.Resource, before, after)
+		removed := c.removedAfter(d, d.image.TopicByName(r.Resource.Name), r, after)
+		return kept, d.alterTopic(r.Resource, before, after, removed)
 	}
 	return kept, d.alterBroker(r.Resource, before, after)
 }
@@ -133,7 +134,11 @@ func (d *decision) changed(r ResourceChange, before map[string]string, replace b
 		if replace && c.Op != ConfigSet {
 			return nil, refuse(kafka.ErrInvalidRequest, "settings can only be replaced by whole values")
 		}
-		if _, set := after[c.Key]; !set && (c.Op == ConfigAppend || c.Op == ConfigSubtract) && isCleanupPolicy(c.Key) {
+		changesList := c.Op == ConfigAppend || c.Op == ConfigSubtract
+		if value, isRemoved := d.removedInForce(r.Resource, c.Key); isRemoved && changesList {
+			after[c.Key] = value
+		}
+		if _, set := after[c.Key]; !set && changesList && isCleanupPolicy(c.Key) {
 			byDefault, _ := d.settings().TopicInForce(nil) // doubts leave the cleanup policy as it is
 			after[c.Key] = policy.CleanupOf(byDefault)
 		}
@@ -227,7 +232,7 @@ func listOf(text string) []string {
 	return v.List
 }
 
-func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
+func (d *decision) alterTopic(r meta.Resource, before, after map[string]string, removed []meta.RemovedSetting) *Error {
 	t := d.image.TopicByName(r.Name)
 	d.pinDurability(r.Name, after)
 	if err := checkMirroredSettings(t, before, after); err != nil {
@@ -254,8 +259,10 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 		return err
 	}
 	d.emitDifference(r, before, after)
-	was, _ := d.settings().TopicInForce(before)
-	if was.Unarchived = settings.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
+	d.setRemoved(t, removed)
+	was, _ := d.settings().TopicInForce(withRemoved(before, t.Removed))
+	is, _ := d.settings().TopicInForce(withRemoved(after, removed))
+	if was.Unarchived = is.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, is)) > 0 {
 		d.endHold(t) // who keeps less wants the space now
 	}
 	_, invalid := effectiveTopicSettings(d.settings(), after)

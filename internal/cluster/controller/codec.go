@@ -96,6 +96,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"RecoverPartitions":   decodeBody[RecoverPartitions],
 	"RegisterBroker":      decodeBody[RegisterBroker],
 	"RelieveLeaders":      decodeBody[RelieveLeaders],
+	"ReleaseSettings":     decodeBody[ReleaseSettings],
 	"RemoveLink":          decodeBody[RemoveLink],
 	"ReportDiverged":      decodeBody[ReportDiverged],
 	"ReportLost":          decodeBody[ReportLost],

@@ -83,12 +83,16 @@ type AlterConfigs struct {
 	Replace      bool            `json:"Replace"`
 	ValidateOnly bool            `json:"ValidateOnly"`
 	By           kafka.Principal `json:"By,omitzero"` // see WithPrincipal
+	// At is the cluster time, from meta.LevelRemovedSettings on. If it is 0, the controller uses its own clock.
+	At kafka.Timestamp `json:"At,omitzero"`
 }
 
 // ResourceChange lists the changes of one resource.
 type ResourceChange struct {
 	Resource meta.Resource  `json:"Resource"`
 	Changes  []ConfigChange `json:"Changes"`
+	// RemoveNow makes the removal of a topic setting take effect at once, even if records expire without it.
+	RemoveNow bool `json:"RemoveNow,omitzero"`
 }
 
 // ConfigOp is what to do with a setting. The numbers are the protocol's.

@@ -76,6 +76,7 @@
 //	topic_name.go        which names a topic may have
 //	create_topics.go     CreateTopics
 //	delete_topics.go     DeleteTopics
+//	removed_settings.go  removed topic settings stay in force: ReleaseSettings
 //	undelete.go          deleted topics are kept: UndeleteTopic, PurgeTopics, EndHolds
 //	create_partitions.go CreatePartitions
 //	placement.go         which brokers get a partition

@@ -2,7 +2,7 @@ package controller
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -16,7 +16,7 @@ type EndTiers struct {
 // MayEndTier reports whether the metadata allows the removal of the record `tier`: tiering is switched off, and the
 // store has no record that the disks may lack.
 func MayEndTier(image *meta.Image, tier *meta.Tier) bool {
-	return !tier.MayHaveEvicted() && !config.TieringSwitches(image.TopicByID(tier.ID.TopicID).Configs).Enabled
+	return !tier.MayHaveEvicted() && !policy.TieringSwitches(image.TopicByID(tier.ID.TopicID)).Enabled
 }
 
 func (c EndTiers) decide(d *decision) (Reply, error) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -103,7 +104,7 @@ func RaiseBlocker(image *meta.Image, settings *config.Broker, id kafka.TopicIDPa
 	// the disks would fill. Eviction cannot harm such records: they are in holdfast.kept, and no restore point expires
 	// while the entry is open.
 	paused := deletionBlocker(image, settings, image.HasOpenProvenLoss())
-	switch tiering := config.TieringSwitches(t.Configs); {
+	switch tiering := policy.TieringSwitches(t); {
 	case t.Deleted != nil:
 		return Blocker{NeedsOperator, "the topic is deleted"}
 	case !tiering.Enabled:

@@ -20,7 +20,7 @@ func HasTierRecord(image *meta.Image, t *meta.Topic) bool {
 }
 
 func isTiered(image *meta.Image, t *meta.Topic) bool {
-	return config.TieringSwitches(t.Configs).Enabled || HasTierRecord(image, t)
+	return policy.TieringSwitches(t).Enabled || HasTierRecord(image, t)
 }
 
 // isTieringSetting reports whether a topic setting decides which records a tiered topic keeps, or where.

@@ -95,6 +95,7 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	// everything.
 	at := max(cmp.Or(c.At, d.in.Now), t.Deleted.At)
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
+	d.postponeReleases(t, at-t.Deleted.At)
 	d.noteReused(c.Name, t.ID)
 	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: c.Name, Lifecycle: meta.Lifecycle{HeldUntil: held, Restored: true}})
 	// A mirror that is undeleted under a new name no longer matches a source topic, so it is detached from its

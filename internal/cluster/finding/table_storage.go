@@ -171,6 +171,12 @@ var (
 		Check: "compaction", Alert: "HoldfastCompactionLate",
 		Meaning: "Compaction has failed or is behind, so the partitions grow.",
 		Remedy:  "[Find the cause](../guide/retention.md#when-compaction-is-late)."})
+	RemovedSettings = retention.declare(Kind{Code: "removed-settings", Severity: Warning,
+		Check: "removed settings", IsClusterWide: true, NamesClients: true,
+		Meaning: "A client has [removed topic settings](../guide/retention.md#when-a-tool-removes-a-setting), so records will expire " +
+			"sooner from the time in the line.",
+		Remedy: "Restore the settings with the command in the line, and declare them in your tool. If you meant the removal, " +
+			"the warning ends at that time."})
 	DeletionHeld = retention.declare(Kind{Code: "deletion-held", Severity: Warning,
 		Check: "deletion", Cause: "deletion-held", IsClusterWide: true,
 		Meaning: "Retention, compaction and offset expiry are paused on all brokers.",

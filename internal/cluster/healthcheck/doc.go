@@ -33,6 +33,7 @@
 //	share_groups.go     why a share group is stuck, and the fix
 //	missed.go           when missed records call for a warning
 //	access.go           access control settings that differ between brokers
+//	removed_settings.go removed topic settings that still keep records
 //	policy.go           invalid settings, and suspended deletion
 //	min_isr.go          topics whose writes stop at every broker restart
 //	leader_imbalance.go a broker that leads too few partitions

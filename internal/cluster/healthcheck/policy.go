@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Policy returns checks about invalid or contradictory settings, suspended deletion, and defaults on which the
+// Policy returns checks about invalid, contradictory or removed settings, suspended deletion, and defaults on which the
 // brokers disagree. An invalid setting is a problem, and the others are warnings.
 func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.InvalidSetting) (list []finding.Finding) {
 	for _, d := range settings.InvalidSettings() {
@@ -47,7 +47,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 			list = append(list, finding.DefaultsDiffer.New(line))
 		}
 	}
-	return list
+	return append(list, removedSettings(image)...)
 }
 
 // describeInvalid returns a message that lists the topics with bad settings, and explains the error of the first

@@ -126,6 +126,8 @@ func (a *applier) apply(r Record) error {
 		return a.applyBrokenLinks(r)
 	case *AddedPartitions:
 		return a.applyAddedPartitions(r)
+	case *RemovedSettings:
+		return a.applyRemovedSettings(r)
 	case *TopicLifecycle:
 		return a.applyTopicLifecycle(r)
 	}
@@ -179,6 +181,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindRemovedSettings:
+		return LevelRemovedSettings
 	case kind >= KindBalanceSpending:
 		return LevelLoad
 	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2, kind == KindFlaw && version > 1:

@@ -40,7 +40,7 @@ var versions = map[Kind]uint8{
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
 	KindArchive: 2, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 2, KindRemoveFlaw: 1, KindAddedPartitions: 1,
-	KindTier: 1, KindBalanceSpending: 1,
+	KindTier: 1, KindBalanceSpending: 1, KindRemovedSettings: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -179,22 +179,31 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeDemotion(r)
 	case KindTopicFate:
 		return decodeTopicLifecycle(r)
+	case KindRemovedSettings:
+		return decodeRemovedSettings(r)
+	case KindAddedPartitions:
+		return decodeAddedPartitions(r)
+	case KindProducerIDs:
+		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
+	}
+	return decodeCopying(kind, version, r)
+}
+
+// decodeCopying decodes the records of mirrors and backups.
+func decodeCopying(kind Kind, version uint8, r *bin.Reader) Record {
+	switch kind {
 	case KindLink:
 		return decodeLink(r)
 	case KindRemoveLink:
 		return &RemoveLink{Name: text(r, textMax)}
 	case KindMirror:
 		return decodeMirror(version, r)
-	case KindAddedPartitions:
-		return decodeAddedPartitions(r)
 	case KindOmission:
 		return decodeOmission(r)
 	case KindLossRanges:
 		return decodeLossRanges(r)
-	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore, KindWalk, KindFlaw, KindRemoveFlaw, KindTier:
+	default: // decodeFrame has refused unknown kinds.
 		return decodeBackup(kind, version, r)
-	default: // KindProducerIDs; decodeFrame let nothing else pass
-		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 	}
 }
 

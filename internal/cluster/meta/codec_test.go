@@ -199,6 +199,7 @@ func FuzzDecodeRecords(f *testing.F) {
 	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample(), brokenLinksSample()}))
 	f.Add(meta.AppendRecords(nil, []meta.Record{soundSamples()["walk"], soundSamples()["flaw"], soundSamples()["manifest"]}))
 	f.Add(meta.AppendRecords(nil, []meta.Record{cutoverSamples()["loss-ranges"], cutoverSamples()["mirror-2"]}))
+	f.Add(meta.AppendRecords(nil, []meta.Record{removedSample()}))
 	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}

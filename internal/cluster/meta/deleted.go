@@ -167,10 +167,10 @@ type TopicTotals struct {
 // DeletedTotals returns the totals of the topics that are deleted but not yet purged.
 func (i *Image) DeletedTotals() TopicTotals { return i.deleted }
 
-// oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended or
-// use a special directory name. It returns "" for all other topics.
+// oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended,
+// have removed settings or use a special directory name. It returns "" for all other topics.
 func oddKey(t *Topic) string {
-	if t == nil || t.Directory == "" && !t.IsHeld() {
+	if t == nil || t.Directory == "" && !t.IsHeld() && len(t.Removed) == 0 {
 		return ""
 	}
 	return strings.ToLower(t.Dir()) + "/" + t.ID.String()

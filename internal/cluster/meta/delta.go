@@ -138,7 +138,8 @@ func (d *Delta) addTopic(from, to *Topic) {
 
 // IsSetLike reports whether two states of a topic have the same name, settings, fate and mirror.
 func (t *Topic) IsSetLike(other *Topic) bool {
-	return t.Name == other.Name && t.equal(other.Lifecycle) && maps.Equal(t.Configs, other.Configs) && t.Mirror.equal(other.Mirror)
+	return t.Name == other.Name && t.equal(other.Lifecycle) && maps.Equal(t.Configs, other.Configs) && t.Mirror.equal(other.Mirror) &&
+		slices.Equal(t.Removed, other.Removed)
 }
 
 func partitionsOf(t *Topic) int {

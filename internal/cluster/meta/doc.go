@@ -40,6 +40,7 @@
 //	demotion.go  the broker that writes do not wait for
 //	broken_links.go     links between brokers that do not work
 //	added_partitions.go which partitions were added to an existing topic
+//	removed_settings.go removed topic settings that still keep records
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
 //	damaged_object.go, archive_verify.go, codec_damage.go  what is damaged in a backup, and how far it was read

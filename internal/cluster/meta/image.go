@@ -45,7 +45,7 @@ type Image struct {
 
 	departures ordered.Map[kafka.BrokerID, *Departure]
 	balancing  bool
-	odd        ordered.Map[string, kafka.TopicID] // topics that are held, or not in the directories of their name; see oddKey
+	odd        ordered.Map[string, kafka.TopicID] // see oddKey
 	deleted    TopicTotals
 
 	balanceSpent []SpentHour // see BalanceSpending
@@ -70,6 +70,8 @@ type Topic struct {
 	Name       string
 	Partitions []Partition
 	Configs    map[string]string // only what was set; nil when nothing was
+	// Removed lists the removed settings that still keep records. Package policy combines them with Configs.
+	Removed []RemovedSetting
 	// OldProducers and Directory are what TopicRecord says.
 	OldProducers kafka.ProducerID
 	Directory    string
@@ -325,6 +327,9 @@ func (t *Topic) appendRecords(out []Record) []Record {
 	}
 	if t.FirstAdded > 0 {
 		out = append(out, &AddedPartitions{ID: t.ID, First: t.FirstAdded})
+	}
+	if len(t.Removed) > 0 {
+		out = append(out, &RemovedSettings{ID: t.ID, List: t.Removed})
 	}
 	if t.Mirror != nil {
 		out = append(out, t.Mirror)

@@ -69,6 +69,8 @@ const (
 	KindTier Kind = 41 // for LevelTiering
 
 	KindBalanceSpending Kind = 45 // for LevelLoad
+
+	KindRemovedSettings Kind = 46 // for LevelRemovedSettings
 )
 
 var kindNames = map[Kind]string{
@@ -86,7 +88,7 @@ var kindNames = map[Kind]string{
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
 	KindLossRanges: "loss-ranges", KindOmission: "omission", KindAddedPartitions: "added-partitions",
-	KindTier: "tier", KindBalanceSpending: "balance-spending",
+	KindTier: "tier", KindBalanceSpending: "balance-spending", KindRemovedSettings: "removed-settings",
 }
 
 // String is the kind's name as pictures and errors print it.

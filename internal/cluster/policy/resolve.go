@@ -20,6 +20,8 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 // InForce returns the effective configuration of a topic in the metadata, and its invalid settings. It extends
 // config.Broker.TopicInForce as follows.
 //
+// Removed settings still count; see Overrides.
+//
 // Nothing is removed from a deleted topic. For a while after an undelete, only retention.bytes applies, because the
 // records have aged in the meantime but have not grown. In a compacted topic retention.bytes is suspended too,
 // because superseded values pile up while compaction is held, and would push out the only records of other keys.
@@ -27,10 +29,11 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 // A mirror has no retention of its own, and follows its source's log start offset. On a standby, `retention.groups`
 // is ignored, because it names groups of the source cluster.
 func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSetting) {
-	settings, invalid := b.TopicInForce(t.Configs)
+	own := Overrides(b, t)
+	settings, invalid := b.TopicInForce(own)
 	if t.IsHeld() {
 		// The invalid settings are the same as above.
-		held, _ := b.WithDeletionPaused("the topic is deleted, or was lately").TopicInForce(t.Configs)
+		held, _ := b.WithDeletionPaused("the topic is deleted, or was lately").TopicInForce(own)
 		if t.Deleted == nil && !settings.Compact {
 			held.RetentionBytes = settings.RetentionBytes
 		}
@@ -41,7 +44,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 	}
 	if t.Mirror.IsFailingBack() {
 		// The invalid settings are the same as above.
-		settings, _ = b.WithDeletionPaused("the topic is in a failback to its source").TopicInForce(t.Configs)
+		settings, _ = b.WithDeletionPaused("the topic is in a failback to its source").TopicInForce(own)
 	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {

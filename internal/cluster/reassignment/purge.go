@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -93,7 +94,7 @@ func topicsToFreeDisk(in Input, d *Disk) []*meta.Topic {
 func topicsToResumeWrites(in Input, d *Disk) []*meta.Topic {
 	waits := func(t TopicSizes) bool {
 		topic := in.Image.Served().TopicByID(t.ID)
-		return topic != nil && config.ParseGroups(topic.Configs[config.GroupsKey]) != ""
+		return topic != nil && policy.Groups(topic) != ""
 	}
 	if !d.isOverGroupsLimit(in.Settings) || !slices.ContainsFunc(d.Topics, waits) {
 		return nil

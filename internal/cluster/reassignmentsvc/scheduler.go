@@ -92,7 +92,8 @@ func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller
 	if plan != nil {
 		list, cramped = moveCommands(s, plan), plan.SpaceNeeded
 	}
-	return slices.Concat(list, unregisterCommands(s), c.purges(s, cramped), endHoldCommands(s))
+	purges := c.purges(s, cramped)
+	return slices.Concat(list, unregisterCommands(s), purges, c.releases(s, len(purges) > 0), endHoldCommands(s))
 }
 
 // planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
@@ -110,6 +111,9 @@ func (c *Scheduler) resume(s View) (*reassignment.Plan, []controller.Command) {
 		if s.Image.DeletedTotals().Topics > 0 && d.MayPurge(s.Settings) {
 			return nil, nil
 		}
+	}
+	if len(c.releases(s, false)) > 0 {
+		return nil, nil
 	}
 	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
 		return nil, nil
@@ -177,6 +181,22 @@ func (c *Scheduler) purges(s View, cramped map[kafka.BrokerID]int64) []controlle
 // maxPurgeBatch is the maximum number of topics that one command purges. It limits the size of the metadata log
 // entry.
 const maxPurgeBatch = 1000
+
+// releases returns the command that releases removed topic settings, if their time has passed or a disk is nearly
+// full. Deleted topics are purged first, so a disk counts only if its report shows the effect of the last purge.
+func (c *Scheduler) releases(s View, isPurging bool) []controller.Command {
+	command := controller.ReleaseSettings{At: s.Time}
+	for id, d := range s.Disks {
+		if !isPurging && s.Now.Sub(c.purgedAt) >= purgeInterval && d.Applied >= c.purgeOffset && d.IsOverPurgeLimit(s.Settings) {
+			command.Full = append(command.Full, id)
+		}
+	}
+	slices.Sort(command.Full)
+	if !command.HasEffect(s.Image) {
+		return nil
+	}
+	return []controller.Command{command}
+}
 
 func endHoldCommands(s View) []controller.Command {
 	for t := range s.Image.Held() {

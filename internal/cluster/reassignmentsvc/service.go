@@ -220,12 +220,13 @@ func (m *Service) wantedReports(ctx context.Context, image *meta.Image) (map[kaf
 // wantedDisks fetches the disk reports for a pass without reassignments. It requests replica sizes only if a deleted
 // topic may have to be purged for space.
 func (m *Service) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*reassignment.Disk {
-	if image.DeletedTotals().Topics == 0 {
+	hasDeleted := image.DeletedTotals().Topics > 0
+	if !hasDeleted && !image.Served().HasRemovedSettings() {
 		return m.disksOfLeavers(ctx, image)
 	}
 	disks := m.disks(ctx, image, false)
 	for _, d := range disks {
-		if d.MayPurge(m.settings(image)) {
+		if hasDeleted && d.MayPurge(m.settings(image)) {
 			return m.disks(ctx, image, true)
 		}
 	}
@@ -283,6 +284,10 @@ func (m *Service) logResult(command controller.Command, reply controller.Reply) 
 		m.o.Log.Info("the balance of the cluster has ended")
 	case controller.UnregisterBroker:
 		m.o.Log.Info("a decommissioned broker has stopped, and is removed from the cluster", "broker", c.Broker)
+	case controller.ReleaseSettings:
+		for _, r := range reply.Topics {
+			m.o.Log.Warn("removed settings no longer keep records", "topic", r.Name, "settings", r.Configs, "nearly_full_brokers", c.Full)
+		}
 	case controller.PurgeTopics:
 		for _, r := range reply.Topics {
 			if r.Code == kafka.ErrNone {

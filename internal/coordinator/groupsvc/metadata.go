@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/groupconsumer"
@@ -107,8 +108,8 @@ func (c catalog) Topic(id kafka.TopicID) group.TopicState {
 		if c.of.o.Faults.ignoresAdded() {
 			s.FirstAdded = 0
 		}
-		if named := t.Configs[config.GroupsKey]; named != "" {
-			s.ListsGroup = func(group string) bool { return config.ParseGroups(named).Has(group) }
+		if named := policy.Groups(t); named != "" {
+			s.ListsGroup = named.Has
 		}
 		return s
 	}

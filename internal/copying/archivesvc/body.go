@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
@@ -54,7 +55,7 @@ func (s *Service) fillBody(body *archive.Body, listed, last *meta.Image, settled
 	slices.SortStableFunc(topics, func(x, y *meta.Topic) int { return cmp.Compare(deletedAt(x), deletedAt(y)) })
 	for _, t := range topics {
 		x := archive.Topic{ID: archive.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
-			Replicas: replicationFactor(t), Settings: t.Configs, IsRegistry: listed.IsInternal(t.Name)}
+			Replicas: replicationFactor(t), Settings: policy.Overrides(s.o.Broker.Settings(), t), IsRegistry: listed.IsInternal(t.Name)}
 		for _, state := range t.Partitions {
 			p, is := settled[idOf(state)]
 			// Record the manifest even for an excluded partition, because the deletion of old objects depends on

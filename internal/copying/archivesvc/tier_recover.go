@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -27,7 +27,7 @@ func (s *Service) attachRecovered(ctx context.Context, image *meta.Image) error 
 	origin, topics, unread := s.lastOwnPoint(ctx, image)
 	if unread != nil {
 		waiting = slices.DeleteFunc(waiting, func(x controller.RecoveredPartition) bool {
-			return config.TieringSwitches(image.TopicByID(x.ID.TopicID).Configs).Enabled
+			return policy.TieringSwitches(image.TopicByID(x.ID.TopicID)).Enabled
 		})
 	}
 	for i, x := range waiting {

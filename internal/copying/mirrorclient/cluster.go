@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
@@ -83,6 +84,7 @@ func (s *Source) Settings(ctx context.Context, topics []string) (map[string]map[
 					all[r.ResourceName][c.Name] = *c.Value
 				}
 			}
+			policy.ApplyRemoved(all[r.ResourceName])
 		}
 	}
 	return all, nil

@@ -38,6 +38,8 @@ type AlterationRequest struct {
 // Alteration is the plan for changing the settings of topics.
 type Alteration struct {
 	Topics []TopicAlteration
+	// Unconfirmed makes Apply remove settings as any other client does, so that they keep their records for a while.
+	Unconfirmed bool
 
 	conn    *ops.Conn
 	configs []kadm.AlterConfig
@@ -160,7 +162,7 @@ func (a Alteration) Apply(ctx context.Context) ([]TopicAlteration, error) {
 	if err := checkIDs(ctx, a.conn, ids); err != nil {
 		return nil, err
 	}
-	answers, err := kadm.NewClient(a.conn.Client).AlterTopicConfigs(ctx, a.configs, slices.Sorted(maps.Keys(ids))...)
+	answers, err := a.send(ctx, slices.Sorted(maps.Keys(ids)))
 	if err != nil {
 		return nil, err
 	}
@@ -169,6 +171,18 @@ func (a Alteration) Apply(ctx context.Context) ([]TopicAlteration, error) {
 		results[i].Refusal = cmp.Or(t.Refusal, refusalIn(answers, t.Topic))
 	}
 	return results, nil
+}
+
+func (a Alteration) send(ctx context.Context, topics []string) (kadm.AlterConfigsResponses, error) {
+	if a.Unconfirmed {
+		return kadm.NewClient(a.conn.Client).AlterTopicConfigs(ctx, a.configs, topics...)
+	}
+	return ops.AlterTopicsNow(ctx, a.conn.Client, a.configs, topics...)
+}
+
+// MayDeleteExisting reports whether the change deletes records that the topic has now, or whether that is unknown.
+func (a TopicAlteration) MayDeleteExisting() bool {
+	return a.Unknown != nil || slices.ContainsFunc(a.Kinds(), func(k Kind) bool { return k.What == ExistingRecords })
 }
 
 func (a TopicAlteration) failure() error { return a.Refusal }

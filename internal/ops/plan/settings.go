@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 )
@@ -26,7 +27,7 @@ const (
 	TombstonesKey = "delete.retention.ms"
 )
 
-// Settings holds the current settings of a topic.
+// Settings holds the settings of a topic that are in force, which may include removed ones.
 type Settings struct {
 	Values   map[string]string
 	Err      error             // Err is the reason why the broker did not return the settings.
@@ -35,14 +36,14 @@ type Settings struct {
 
 // SettingsFrom builds Settings from a topic's entries in a DescribeConfigs response.
 func SettingsFrom(configs []kadm.Config) Settings {
-	s := Settings{Values: map[string]string{}, defaults: map[string]string{}}
+	s := Settings{Values: map[string]string{}, defaults: map[string]string{config.GroupsKey: ""}}
 	for _, c := range configs {
 		if s.Values[c.Key] = "unset"; c.Value != nil {
 			s.Values[c.Key] = *c.Value
 		}
 		// retention.groups has no default, and the placeholder "unset" could be mistaken for a group name.
 		if c.Key == config.GroupsKey {
-			s.Values[c.Key], s.defaults[c.Key] = display.Deref(c.Value), ""
+			s.Values[c.Key] = display.Deref(c.Value)
 		}
 		if c.Key == config.GroupsMaxKey {
 			s.defaults[c.Key] = "-1"
@@ -64,6 +65,7 @@ func SettingsFrom(configs []kadm.Config) Settings {
 			}
 		}
 	}
+	policy.ApplyRemoved(s.Values)
 	return s
 }
 

@@ -29,6 +29,8 @@ const (
 	IntentTag  = 110 // IntentTag is a field of both the AlterPartitionAssignments request and its response.
 	BrokersTag = 111
 	RemovalTag = 110 // RemovalTag is a field of the DeleteTopics request.
+	// RemoveNowTag is a field of a resource in IncrementalAlterConfigs. With it, no removed setting stays in force.
+	RemoveNowTag = 110
 	// UndeleteTag is a field of a topic in CreateTopics. It holds the id of a deleted topic to restore under this
 	// name.
 	UndeleteTag      = 110

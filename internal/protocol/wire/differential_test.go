@@ -67,6 +67,8 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
 
+	"IncrementalAlterConfigsRequestResource.RemoveNow": {RemoveNowTag, 0},
+
 	"AlterPartitionAssignmentsRequest.Intent":  {IntentTag, 0},
 	"AlterPartitionAssignmentsRequest.Brokers": {BrokersTag, 0},
 	"AlterPartitionAssignmentsResponse.Intent": {IntentTag, 0},

@@ -77,6 +77,7 @@ type IncrementalAlterConfigsRequestResource struct {
 	ResourceName string
 	Configs      []IncrementalAlterConfigsRequestResourceConfig
 	ResourceType ConfigResourceType
+	RemoveNow    bool // tag 110
 }
 
 // NewIncrementalAlterConfigsRequestResource returns the defaults.
@@ -100,8 +101,20 @@ func (v *IncrementalAlterConfigsRequestResource) decode(r *bin.Reader, version i
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 110:
+			v.RemoveNow = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -112,8 +125,20 @@ func (v *IncrementalAlterConfigsRequestResource) append(dst []byte, version int1
 	for i := range v.Configs {
 		dst = v.Configs[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasRemoveNow := v.RemoveNow
+	if hasRemoveNow {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasRemoveNow {
+		dst = append(dst, 110)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.RemoveNow)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -107,6 +107,7 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		if t.Mirror.IsCopying() {
 			list = append(list, describedCopying(t.Mirror))
 		}
+		list = append(list, a.describedRemoved(t)...)
 	case wire.ConfigResourceTypeBroker:
 		if in.ResourceName != "" {
 			if code, why := a.thisBroker(in.ResourceName); code != kafka.ErrNone {

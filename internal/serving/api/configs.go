@@ -103,6 +103,9 @@ func (a *API) thisBroker(name string) (kafka.ErrorCode, string) {
 
 // change submits what was asked and fills the outcomes in.
 func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
+	if a.keepsRemovedSettings() {
+		changes.command.At = a.o.Broker.Confirmer().Stamp()
+	}
 	reply, err := a.submitFor(ctx, r, changes.command)
 	for n, i := range changes.asked {
 		switch {

@@ -76,6 +76,7 @@
 //	schemas.go        calls of the schema registry, and their rights
 //	drops_call.go     calls about it
 //	acks.go           acks.policy
+//	removed_settings.go  removed topic settings that still keep records
 //	retention_groups.go  what retention.groups changes for clients
 //	truncated_logs.go  offsets whose log may have lost records
 //	group_history.go  why groups have rebalanced, and which of their requests were refused

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -25,7 +26,7 @@ func (a *API) retentionGroupsRefusal(r *Request, topic, key string, value *strin
 	}
 	var before config.GroupList
 	if t := a.o.Quorum.Image().Served().TopicByName(topic); t != nil {
-		before = retentionGroupsOf(t)
+		before = policy.Groups(t)
 	}
 	added := config.ParseGroups(*value).Without(before)
 	for _, group := range added[:min(len(added), config.GroupsMax+1)] { // The controller rejects a longer list anyway.
@@ -34,10 +35,6 @@ func (a *API) retentionGroupsRefusal(r *Request, topic, key string, value *strin
 		}
 	}
 	return kafka.ErrNone, ""
-}
-
-func retentionGroupsOf(t *meta.Topic) config.GroupList {
-	return config.ParseGroups(t.Configs[config.GroupsKey])
 }
 
 // offsetFloors holds the log start offsets of the requested partitions whose topics list the group in
@@ -56,7 +53,7 @@ func (a *API) fetchOffsetFloors(q wire.OffsetFetchRequestGroup, deadline func() 
 	all := offsetFloors{}
 	for _, asked := range q.Topics {
 		t := image.TopicByID(asked.TopicID)
-		if t == nil || !retentionGroupsOf(t).Has(q.Group) {
+		if t == nil || !policy.Groups(t).Has(q.Group) {
 			continue
 		}
 		for _, index := range asked.Partitions {

@@ -12,10 +12,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	model "holdfast/internal/sim/operator"
 	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
 )
 
 // menus lists the settings that the test may change at random. It excludes the settings below, which would prevent
@@ -107,8 +110,13 @@ type configResource struct {
 
 func (r *Run) topic(name string) configResource {
 	return configResource{"topic " + name, model.Topic, func(s *model.Settings) model.Values { return s.Topics[name] },
-		func(ctx context.Context, admin *kadm.Client, c []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
-			return admin.AlterTopicConfigs(ctx, c, name)
+		func(ctx context.Context, _ *kadm.Client, c []kadm.AlterConfig) (kadm.AlterConfigsResponses, error) {
+			client, err := kgo.NewClient(rig.Options(r.cluster.Addr(), kgo.RequestRetries(5))...)
+			if err != nil {
+				return nil, err
+			}
+			defer client.Close()
+			return ops.AlterTopicsNow(ctx, client, c, name) // The model expects a removal to take effect at once.
 		}}
 }
 

@@ -2,7 +2,7 @@ package survivor
 
 import (
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -13,13 +13,13 @@ func (d *decision) markTiers() {
 		return
 	}
 	for t := range d.image.EachTopic() {
-		enabled, err := config.ParseValue(config.Bool, t.Configs[config.RemoteStorageKey])
+		enabled := policy.TieringSwitches(t).Enabled
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
 			tier := meta.Tier{ID: id}
 			if old := d.image.Tier(id); old != nil {
 				tier = *old
-			} else if err != nil || !enabled.Bool {
+			} else if !enabled {
 				continue
 			}
 			// After a forced recovery that no manifest reflects, the restore points have other records than the log.
