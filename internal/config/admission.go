@@ -58,6 +58,9 @@ func (b *Broker) checkAdmission(origins map[string]string) (refused []*ValueErro
 	if err := CheckAddressLimits(l.static[AddressLimitsKey]); err != nil {
 		refuse(AddressLimitsKey, err.Error())
 	}
+	if err := b.CheckAdmitsClients(); err != nil {
+		refuse(err.Key, err.Cause)
+	}
 	return append(refused, b.misspeltForListeners(origins)...)
 }
 

@@ -119,6 +119,9 @@ type Groups struct {
 	GroupMaxSize             int
 }
 
+// heartbeatsPerSession is the least number of heartbeats in a session timeout, so that a late one does not end the session.
+const heartbeatsPerSession = 3
+
 // Cluster says how the broker finds the others and when it counts as gone.
 type Cluster struct {
 	Role              kafka.Role
@@ -192,7 +195,7 @@ func (b *Broker) topicDefault(k Key) (string, bool) {
 	if b != nil {
 		for _, s := range k.Broker {
 			if text, _, ok := b.layers.lookup(s.Name); ok {
-				return scaled(text, s.Unit), true
+				return k.fromDefault(s, text), true
 			}
 		}
 	}
@@ -379,7 +382,7 @@ func (b *Broker) fill(v map[string]Value) {
 		LeaderThrottle:    v["leader.replication.throttled.rate"].Int,
 		FollowerThrottle:  v["follower.replication.throttled.rate"].Int,
 		InSyncWait:        millis(v["ready.in.sync.wait.ms"].Int),
-		HeartbeatInterval: millis(v["broker.heartbeat.interval.ms"].Int),
+		HeartbeatInterval: millis(min(v["broker.heartbeat.interval.ms"].Int, v["broker.session.timeout.ms"].Int/heartbeatsPerSession)),
 		SessionTimeout:    millis(v["broker.session.timeout.ms"].Int),
 		BalanceLeaders:    v["auto.leader.rebalance.enable"].Bool,
 		BalanceInterval:   time.Duration(v["leader.imbalance.check.interval.seconds"].Int) * time.Second,
@@ -408,7 +411,7 @@ func (b *Broker) fillIdentity(v map[string]Value) []*ValueError {
 	}
 	key, dirs := "log.dirs", v["log.dirs"].List
 	if len(dirs) == 0 && v["log.dir"].Text != "" {
-		key, dirs = "log.dir", splitList(v["log.dir"].Text)
+		key, dirs = "log.dir", v["log.dir"].List
 	}
 	if len(dirs) > 1 {
 		return []*ValueError{{Key: key, Value: clip(strings.Join(dirs, ",")), Cause: fmt.Sprintf(
@@ -448,10 +451,6 @@ func (b *Broker) checkCluster() []*ValueError {
 	if b.Role == kafka.RoleBroker && len(b.Bootstrap) == 0 {
 		return []*ValueError{{Key: "process.roles", Value: b.Role.String(), Cause: "a broker that is not a controller needs other members: list them in bootstrap=HOST:PORT,..."}}
 	}
-	if b.SessionTimeout < 3*b.HeartbeatInterval {
-		return []*ValueError{{Key: "broker.session.timeout.ms", Value: strconv.FormatInt(b.SessionTimeout.Milliseconds(), 10),
-			Cause: fmt.Sprintf("expected at least three times broker.heartbeat.interval.ms (%d), so that one late heartbeat does not end a session", b.HeartbeatInterval.Milliseconds())}}
-	}
 	return nil
 }
 
@@ -461,14 +460,14 @@ func (b *Broker) closedListeners(v map[string]Value) []string {
 	if !b.Role.HoldsPartitions() {
 		return nil
 	}
-	return splitList(v["controller.listener.names"].Text)
+	return v["controller.listener.names"].List
 }
 
 // protocols is listener.security.protocol.map. As in Kafka, its default also makes the listeners of controllers
 // PLAINTEXT, unless a listener is called after a protocol that is not.
 func (b *Broker) protocols(v map[string]Value) []string {
 	const key = "listener.security.protocol.map"
-	list, controllers := v[key].List, splitList(v["controller.listener.names"].Text)
+	list, controllers := splitList(v[key].Text), v["controller.listener.names"].List
 	secure := func(item string) bool {
 		item = strings.ToUpper(item)
 		return strings.HasPrefix(item, "SSL") || strings.HasPrefix(item, "SASL")

@@ -1,6 +1,6 @@
 package config
 
-// brokerKafkaTable is what Kafka 4.3 lists besides, for rooms that do not exist
+// brokerKafkaTable is what Kafka 4.4 lists besides, for rooms that do not exist
 // here, or not yet. Names of Java classes that Kafka has by default are left out.
 var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"add.partitions.to.txn.retry.backoff.max.ms", Int, "100", "retry backoff max ms of transactions", noTuning},
@@ -34,6 +34,7 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"group.share.max.assignment.interval.ms", Int, "15000", "max assignment interval ms of share groups", noAssignor},
 	{"group.share.min.assignment.interval.ms", Int, "0", "min assignment interval ms of share groups", noAssignor},
 	{"group.streams.assignment.interval.ms", Int, "1000", "assignment interval ms of streams groups", notStreams},
+	{"group.streams.assignors", List, "sticky", "assignors of streams groups", notStreams},
 	{"group.streams.heartbeat.interval.ms", Int, "5000", "heartbeat interval ms of streams groups", notStreams},
 	{"group.streams.initial.rebalance.delay.ms", Int, "3000", "initial rebalance delay ms of streams groups", notStreams},
 	{"group.streams.max.assignment.interval.ms", Int, "15000", "max assignment interval ms of streams groups", notStreams},
@@ -45,7 +46,9 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"group.streams.min.heartbeat.interval.ms", Int, "5000", "min heartbeat interval ms of streams groups", notStreams},
 	{"group.streams.min.session.timeout.ms", Int, "45000", "min session timeout ms of streams groups", notStreams},
 	{"group.streams.num.standby.replicas", Int, "0", "num standby replicas of streams groups", notStreams},
+	{"group.streams.rack.aware.assignment.tags", List, "", "the tags that spread the tasks of streams groups", notStreams},
 	{"group.streams.session.timeout.ms", Int, "45000", "session timeout ms of streams groups", notStreams},
+	{"group.streams.topology.description.plugin.class", Class, "", "a class that stores topologies", notStreams},
 	{"log.dir.failure.timeout.ms", Long, "30000", "how long a broker without a working directory continues", oneDirectory},
 	{"max.request.partition.size.limit", Int, "2000", "partitions in one answer to a description", fixed2000},
 	{"remote.fetch.max.wait.ms", Int, "500", "fetch max wait ms of remote storage", notTiered},
@@ -90,6 +93,8 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"sasl.login.retry.backoff.ms", Long, "100", "login retry backoff ms of SASL logins", ownSecret},
 	{"sasl.mechanism.controller.protocol", String, "GSSAPI", "mechanism controller protocol of SASL logins", ownSecret},
 	{"sasl.mechanism.inter.broker.protocol", String, "GSSAPI", "mechanism inter broker protocol of SASL logins", ownSecret},
+	{"sasl.oauthbearer.allow.unverified.audience", Bool, "false", "whether a token may have any audience", alwaysVerified},
+	{"sasl.oauthbearer.allow.unverified.issuer", Bool, "false", "whether a token may have any issuer", alwaysVerified},
 	{"sasl.oauthbearer.assertion.algorithm", String, "RS256", "oauthbearer assertion algorithm of SASL logins", ownSecret},
 	{"sasl.oauthbearer.assertion.claim.aud", String, "", "oauthbearer assertion claim aud of SASL logins", ownSecret},
 	{"sasl.oauthbearer.assertion.claim.exp.seconds", Int, "300", "oauthbearer assertion claim exp seconds of SASL logins", ownSecret},
@@ -149,6 +154,13 @@ var changeableInKafka = map[string]bool{
 	"num.io.threads":                                 true,
 	"background.threads":                             true,
 	"max.connection.creation.rate":                   true,
+
+	"errors.deadletterqueue.auto.create.topics.enable": true,
+	"log.remote.copy.lag.bytes":                        true,
+	"log.remote.copy.lag.ms":                           true,
+	"max.decompressed.message.bytes":                   true,
+	"num.recovery.threads.per.data.dir":                true,
+	"remote.log.index.file.cache.total.size.bytes":     true,
 }
 
 // unlistedInKafka are the ignored settings that Kafka 4.4 describes only where they are set. Tools guess a broker's

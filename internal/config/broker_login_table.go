@@ -31,7 +31,7 @@ var brokerLoginTable = perListener([]Key{
 		Doc: "How long the answer to a failed login is held back."},
 	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "Where the keys are that sign the tokens of OAUTHBEARER: an https or file URL of a JSON Web Key Set."},
-	{Name: "sasl.oauthbearer.expected.audience", Type: List, NoDefault: true, Importance: Medium,
+	{Name: "sasl.oauthbearer.expected.audience", Type: List, Importance: Medium,
 		Doc: "The accepted audiences. A token must have one of them in aud or, if it has no aud, as its client_id. OAUTHBEARER needs it."},
 	{Name: "sasl.oauthbearer.expected.issuer", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The issuer (iss) that a token must have. OAUTHBEARER needs it."},

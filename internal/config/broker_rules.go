@@ -118,8 +118,21 @@ func knownAuthorizer(v Value) error {
 }
 
 // brokerLogTable is, for every topic setting, the broker settings that give its
-// default. They are derived so that type and rule cannot differ.
+// default. They are derived so that type and rule cannot differ by accident.
 var brokerLogTable = brokerLogKeys(topicTable)
+
+// leastDefaults has the lowest values of the topic settings whose defaults Kafka takes without a lower bound.
+var leastDefaults = map[string]int64{"retention.ms": -1, "flush.ms": 0}
+
+// fromDefault converts the value of one of k's broker settings into a value of the topic setting k.
+func (k Key) fromDefault(s Synonym, text string) string {
+	if low, found := leastDefaults[k.Name]; found {
+		if v, err := ParseValue(Long, text); err == nil && v.Int < low {
+			return strconv.FormatInt(low, 10)
+		}
+	}
+	return scaled(text, s.Unit)
+}
 
 func brokerLogKeys(topics []Key) []Key {
 	var keys []Key
@@ -127,7 +140,10 @@ func brokerLogKeys(topics []Key) []Key {
 		for i, s := range t.Broker {
 			k := Key{Name: s.Name, Type: t.Type, Default: t.Default, Derived: t.Derived, NoDefault: t.NoDefault, Rule: t.Rule, Importance: t.Importance,
 				Dynamic: true, Ignored: t.Ignored, Deprecated: t.Deprecated, Doc: "The default of the topic setting " + t.Name + ". " + t.Doc}
-			k.Most = t.Most
+			k.Least, k.Most = t.Least, t.Most
+			if low, found := leastDefaults[t.Name]; found {
+				k.Rule, k.Least = Rule{}, &low
+			}
 			if len(t.Broker) > 1 {
 				k.scale(t, s, i == len(t.Broker)-1)
 			}

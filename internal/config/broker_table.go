@@ -2,27 +2,28 @@ package config
 
 // Texts that several rows share.
 const (
-	notReplicated = "brokers choose this limit for their connections themselves"
-	votersAgree   = "the brokers in bootstrap choose the voters themselves"
-	notStreams    = "streams groups are not supported"
-	noAssignor    = "in a share group every member gets every partition of its topics"
-	withOffsets   = "the state of share groups is stored in the internal topic of consumer groups"
-	madeByHand    = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"
-	noTuning      = "it needs no tuning here"
-	noTokens      = "delegation tokens are not supported"
-	noRenewal     = "a listener only verifies Kerberos tickets, and has none to renew"
-	ownSecret     = "brokers use connections of their own, protected by broker.secret.file"
-	noThreads     = "goroutines, not thread pools: nothing to size"
-	noJVM         = "it only applies to the Java broker"
-	noZooKeeper   = "the metadata log replaces ZooKeeper"
-	noBuffers     = "the operating system sizes socket buffers by itself"
-	fixedWindow   = "quotas look at the last ten seconds"
-	defaultQuota  = "use `holdfast quota set --default-client-id`"
-	noCallback    = "no Java class decides about quotas"
-	notThrottled  = "the limits for replication have no window to set"
-	oneDirectory  = "there is one data directory"
-	fixed2000     = "2000 is the limit"
-	metadataLog   = "the metadata log has its own fixed limits"
+	notReplicated  = "brokers choose this limit for their connections themselves"
+	votersAgree    = "the brokers in bootstrap choose the voters themselves"
+	notStreams     = "streams groups are not supported"
+	noAssignor     = "in a share group every member gets every partition of its topics"
+	withOffsets    = "the state of share groups is stored in the internal topic of consumer groups"
+	madeByHand     = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"
+	noTuning       = "it needs no tuning here"
+	noTokens       = "delegation tokens are not supported"
+	alwaysVerified = "the issuer and the audience of a token are always verified"
+	noRenewal      = "a listener only verifies Kerberos tickets, and has none to renew"
+	ownSecret      = "brokers use connections of their own, protected by broker.secret.file"
+	noThreads      = "goroutines, not thread pools: nothing to size"
+	noJVM          = "it only applies to the Java broker"
+	noZooKeeper    = "the metadata log replaces ZooKeeper"
+	noBuffers      = "the operating system sizes socket buffers by itself"
+	fixedWindow    = "quotas look at the last ten seconds"
+	defaultQuota   = "use `holdfast quota set --default-client-id`"
+	noCallback     = "no Java class decides about quotas"
+	notThrottled   = "the limits for replication have no window to set"
+	oneDirectory   = "there is one data directory"
+	fixed2000      = "2000 is the limit"
+	metadataLog    = "the metadata log has its own fixed limits"
 )
 
 // brokerTable is what has an effect on a broker apart from the defaults of
@@ -51,32 +52,34 @@ var brokerTable = []Key{
 		Doc: "Stops retention, compaction and the expiry of offsets, for the whole cluster."},
 	{Name: "log.dirs", Type: List, NoDefault: true, Importance: High,
 		Doc: "The data directory. Only one is allowed."},
-	{Name: "log.dir", Type: String, NoDefault: true, Importance: High,
+	{Name: "log.dir", Type: List, NoDefault: true, Importance: High,
 		Doc: "The data directory if log.dirs is not set."},
 	{Name: "listeners", Type: List, Default: "PLAINTEXT://127.0.0.1:9092", Importance: High,
 		Doc: "Where the broker listens: NAME://HOST:PORT, separated by commas. An empty host means every interface."},
 	{Name: "advertised.listeners", Type: List, NoDefault: true, Importance: High,
 		Doc: "The address that clients are told to connect to, by listener name. If unset, the listener's own address."},
-	{Name: "listener.security.protocol.map", Type: List, Default: "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL", Importance: Medium,
-		Doc: "The security protocol of each listener name."},
+	{Name: "listener.security.protocol.map", Type: String,
+		Default:    "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
+		Importance: Medium,
+		Doc:        "The security protocol of each listener name."},
 	{Name: "inter.broker.listener.name", Type: String, NoDefault: true, Importance: Medium,
 		Doc: "The listener that other brokers use. If unset, the first one."},
-	{Name: "controller.listener.names", Type: String, NoDefault: true, Importance: Medium,
+	{Name: "controller.listener.names", Type: List, NoDefault: true, Importance: Medium,
 		Doc: "Listeners of Kafka's controllers. A process that is also a broker does not open them."},
 	{Name: "controller.quorum.voters", Type: List, Importance: High, Ignored: votersAgree,
 		Doc: "Kafka's list of controllers. If it names several, bootstrap must be set, too: it lists the brokers of a cluster."},
 	{Name: "controller.quorum.bootstrap.servers", Type: List, Importance: High, Ignored: votersAgree,
 		Doc: "Kafka's addresses of controllers. If it names several, bootstrap must be set, too: it lists the brokers of a cluster."},
-	{Name: "authorizer.class.name", Type: Class, Rule: Rule{Text: "empty or " + standardAuthorizer, Check: knownAuthorizer},
+	{Name: "authorizer.class.name", Type: String, Rule: Rule{Text: "empty or " + standardAuthorizer, Check: knownAuthorizer},
 		Importance: Low,
 		Doc: "Kafka's setting for access control. With its StandardAuthorizer, this broker always enforces ACLs, " +
 			"whatever security.mode is. AclAuthorizer and SimpleAclAuthorizer count as that."},
-	{Name: providersKey, Type: List, NoDefault: true, Importance: Low,
+	{Name: providersKey, Type: List, Importance: Low,
 		Doc: "Names of providers that fill in placeholders such as ${file:PATH:KEY} at the start. config.providers.NAME.class is " +
 			"Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."},
-	{Name: "super.users", Type: String, Importance: Medium,
+	{Name: "super.users", Type: String, Unlisted: true, Importance: Medium,
 		Doc: "Who may do everything without an ACL: User:alice;User:bob."},
-	{Name: "allow.everyone.if.no.acl.found", Type: Bool, Default: "false", Importance: Medium,
+	{Name: "allow.everyone.if.no.acl.found", Type: Bool, Default: "false", Unlisted: true, Importance: Medium,
 		Doc: "Whether everybody may use a resource that no ACL names."},
 	{Name: "admin.listen", Type: String, Default: "127.0.0.1:9644", Importance: Medium,
 		Doc: "HOST:PORT for metrics, health and profiles; https://HOST:PORT encrypts them as listeners with TLS do. Empty disables them."},
@@ -95,7 +98,7 @@ var brokerTable = []Key{
 			"something is wrong. 0 means no limit."},
 	{Name: "admin.profiles", Type: String, Default: "loopback", Rule: oneOf("loopback", "all", "off"), Importance: Low,
 		Doc: "Who may read the profiles under /debug/pprof/ of admin.listen: programs on this machine, everybody or nobody."},
-	{Name: "num.partitions", Type: Int, Default: "1", Rule: between(1, PartitionsMax), Importance: Medium, Dynamic: true,
+	{Name: "num.partitions", Type: Int, Default: "1", Rule: atLeast(1), Importance: Medium, Dynamic: true,
 		Doc: "The number of partitions of a new topic if the request does not specify it."},
 	{Name: "default.replication.factor", Type: Int, Derived: "3, or the number of brokers if there are fewer", Rule: between(1, 1<<15-1), Importance: Medium, Dynamic: true,
 		Doc: "The replication factor of a new topic if the request does not specify it."},
@@ -103,18 +106,18 @@ var brokerTable = []Key{
 		Doc: "Whether a topic is created when a client uses a name that does not exist. Off by default, so that a typo does not create a topic."},
 	{Name: "delete.topic.enable", Type: Bool, Default: "true", Importance: High, Dynamic: true,
 		Doc: "Whether topics may be deleted."},
-	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
+	{Name: "socket.request.max.bytes", Type: Int, Default: "104857600", Rule: atLeast(1), Least: least(1 << 20), Importance: High,
 		Most: 100 << 20, // server.DefaultLimits
 		Doc:  "The largest request that is accepted, at most 100 MiB."},
-	{Name: "queued.max.request.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium,
+	{Name: "queued.max.request.bytes", Type: Long, Default: "-1", Least: least(-1), Importance: Medium,
 		Doc: "The memory for client requests. -1 means 256 MiB, or a quarter of the container's memory limit if that is less."},
-	{Name: "max.connections", Type: Int, Default: "10000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
-		Doc: "The maximum number of open connections."},
-	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Rule: atLeast(1), Importance: Medium, Dynamic: true,
-		Doc: "The maximum number of open connections from one address."},
+	{Name: "max.connections", Type: Int, Default: "10000", Rule: atLeast(0), Importance: Medium, Dynamic: true,
+		Doc: "The maximum number of open connections. 0 refuses all clients, and can be set only in the file."},
+	{Name: "max.connections.per.ip", Type: Int, Default: "2147483647", Rule: atLeast(0), Importance: Medium, Dynamic: true,
+		Doc: "The maximum number of open connections from one address. 0 admits only the clients in " + AddressLimitsKey + "."},
 	{Name: AddressLimitsKey, Type: String, Importance: Medium, Dynamic: true,
 		Doc: "Limits that replace max.connections.per.ip for single IP addresses, such as 10.0.0.7:100,10.0.0.8:0."},
-	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Rule: atLeast(-1), Importance: Medium,
+	{Name: "connections.max.idle.ms", Type: Long, Default: "600000", Least: least(-1), Importance: Medium,
 		Doc: "How long a connection may be silent before it is closed, at least a second; -1: for ever."},
 	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", Rule: atLeast(1024), Importance: Medium,
 		Doc: "The maximum size of the answer to one fetch."},
@@ -148,7 +151,7 @@ var brokerTable = []Key{
 		Doc: "The partitions of the internal topic of consumer groups. It applies when the topic is created, at the first request of a group."},
 	{Name: "offsets.topic.replication.factor", Type: Short, Derived: internalFactor, Rule: between(1, 1<<15-1), Importance: High,
 		Doc: "The replication factor of the internal topic of consumer groups. With three or more brokers, an existing topic grows to it."},
-	{Name: "offsets.topic.segment.bytes", Type: Int, Default: "104857600", Rule: atLeast(1 << 20), Importance: High,
+	{Name: "offsets.topic.segment.bytes", Type: Int, Default: "104857600", Rule: atLeast(1), Least: least(1 << 20), Importance: High,
 		Doc: "The segment size of the internal topic of consumer groups. It applies when the topic is created."},
 	{Name: "offsets.retention.minutes", Type: Int, Default: "10080", Rule: atLeast(1), Importance: High,
 		Doc: "How long offsets are kept after the last member left the group, or after the commit if there never was one."},
@@ -158,9 +161,9 @@ var brokerTable = []Key{
 		Doc: "How long an offset commit may take to become durable before it fails with a retriable error."},
 	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Rule: atLeast(0), Most: 1 << 20, Importance: High,
 		Doc: "The maximum size of the metadata that a client may commit with an offset."},
-	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000", Rule: atLeast(0), Most: 3600_000, Importance: Medium,
+	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000", Least: least(0), Most: 3600_000, Importance: Medium,
 		Doc: "How long the first rebalance of an empty group waits for more members."},
-	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", Rule: atLeast(1), Importance: Medium,
+	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", Least: least(1), Importance: Medium,
 		Doc: "The shortest session timeout that a member may ask for."},
 	{Name: "group.max.session.timeout.ms", Type: Int, Default: "1800000", Rule: atLeast(1), Importance: Medium,
 		Doc: "The longest session timeout that a member may ask for."},
@@ -179,7 +182,7 @@ var brokerClusterTable = []Key{
 			"owner. A second line may hold the one before or after it, while the secret is being changed."},
 	{Name: "broker.network.trusted", Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Turns off the encryption of connections between brokers on different machines, if both brokers set it. Use it only if nobody else can reach the network between them."},
-	{Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", Rule: atLeast(100), Most: 3600_000, Importance: High,
+	{Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", Rule: atLeast(1), Least: least(100), Most: 3600_000, Importance: High,
 		Doc: "How long a running follower may be behind before it leaves the ISR, and so how long a slow follower can delay acknowledgements. A follower that is down or silent is removed sooner, after broker.session.timeout.ms."},
 	{Name: SlowBrokerKey, Type: Long, Default: "50", Rule: between(0, 60_000), Importance: Medium, Dynamic: true,
 		Doc: "A broker is demoted when its disk and network together take longer than this, and ten times as long as those of the " +
@@ -203,17 +206,19 @@ var brokerClusterTable = []Key{
 		Doc: "How often the compacted partitions that have changed are looked at."},
 	{Name: "log.cleaner.replica.wait.ms", Type: Long, Default: "86400000", Rule: atLeast(0), Importance: Low, Dynamic: true,
 		Doc: "How long tombstones are kept for a replica that is away. If it comes back later, it may have to copy the partition anew."},
-	{Name: "leader.replication.throttled.rate", Type: Long, Default: maxLong, Rule: atLeast(0), Importance: Medium, Dynamic: true,
+	{Name: "leader.replication.throttled.rate", Type: Long, Default: maxLong, Rule: atLeast(0), Unlisted: true,
+		Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that this broker sends to replicas that are not in sync, in total for the partitions in leader.replication.throttled.replicas."},
-	{Name: "follower.replication.throttled.rate", Type: Long, Default: maxLong, Rule: atLeast(0), Importance: Medium, Dynamic: true,
+	{Name: "follower.replication.throttled.rate", Type: Long, Default: maxLong, Rule: atLeast(0), Unlisted: true,
+		Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that replicas on this broker copy while they are not in sync, in total for the partitions in follower.replication.throttled.replicas."},
 	{Name: uploadRateKey, Type: Long, Default: maxLong, Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that this broker uploads to the store, for tiered topics and backups together; below 1, no limit."},
 	{Name: "remote.log.manager.fetch.max.bytes.per.second", Type: Long, Default: maxLong, Importance: Medium, Dynamic: true,
 		Doc: "Bytes per second that this broker downloads from the store for readers of evicted records, in total; below 1, no limit."},
-	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "250", Rule: between(10, 60_000), Importance: Low,
-		Doc: "How often a broker tells the controller that it is alive."},
-	{Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Rule: atLeast(100), Most: 600_000, Importance: Low,
+	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "250", Rule: atLeast(1), Least: least(10), Most: 60_000, Importance: Low,
+		Doc: "How often a broker tells the controller that it is alive; at least three times in its broker.session.timeout.ms."},
+	{Name: "broker.session.timeout.ms", Type: Int, Default: "2000", Rule: atLeast(1), Least: least(100), Most: 600_000, Importance: Low,
 		Doc: "How long a broker may be silent before others take over. This is for a broker that is paused or cut off; one whose process has ended is replaced at once. The value on the controller applies."},
 	{Name: "ready.in.sync.wait.ms", Type: Long, Default: "600000", Rule: between(0, 86_400_000), Importance: Medium,
 		Doc: "How long after its start a broker stays not ready (/readyz) while its replicas are not in sync, so that a " +
@@ -248,7 +253,8 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"replica.fetch.backoff.ms", Int, "1000", "the pause after a follower's failed fetch", notReplicated},
 	{"replica.fetch.response.max.bytes", Int, "10485760", "the maximum size of a follower's fetch", notReplicated},
 	{"replica.socket.timeout.ms", Int, "30000", "the timeout of connections between brokers", notReplicated},
-	{"replica.selector.class", Class, "", "which replica a consumer reads from", "a consumer that names its rack reads from an in-sync replica there, always"},
+	{"replica.selector.class", String, "", "which replica a consumer reads from",
+		"a consumer that names its rack reads from an in-sync replica there, always"},
 	{"leader.imbalance.per.broker.percentage", Int, "10", "how unevenly leaders may be distributed", notReplicated},
 	{"unclean.leader.election.interval.ms", Long, "300000", "how often unclean elections are tried", "there are none"},
 	{"controller.quorum.election.timeout.ms", Int, "1000", "when a voter campaigns", notReplicated},
@@ -311,6 +317,7 @@ var brokerIgnoredTable = keysOf(Low, []ignoredKey{
 	{"log.remote.copy.lag.bytes", Long, "-1", "how many newer bytes an upload waits for", notTiered},
 	{"log.remote.copy.lag.ms", Long, "0", "how long an upload waits", notTiered},
 	{"producer.id.expiration.check.interval.ms", Int, "600000", "how often idle producers are expired", noTuning},
+	{"security.providers", String, "", "classes that provide security algorithms", noJVM},
 	{"telemetry.max.bytes", Int, "1048576", "the largest report of client metrics", "a push has at most 256 KiB"},
 })
 
@@ -326,8 +333,9 @@ type ignoredKey struct {
 func keysOf(importance Importance, rows []ignoredKey) []Key {
 	keys := make([]Key, 0, len(rows))
 	for _, r := range rows {
-		keys = append(keys, Key{Name: r.name, Type: r.kind, Default: r.value, NoDefault: r.value == "", Importance: importance,
-			Dynamic: changeableInKafka[r.name], Sensitive: r.kind == Password, Deprecated: unlistedInKafka[r.name],
+		isEmptyList := r.kind == List && r.name != "early.start.listeners" // Kafka describes only that list as null.
+		keys = append(keys, Key{Name: r.name, Type: r.kind, Default: r.value, NoDefault: r.value == "" && !isEmptyList,
+			Importance: importance, Dynamic: changeableInKafka[r.name], Sensitive: r.kind == Password, Deprecated: unlistedInKafka[r.name],
 			Ignored: r.why, Doc: "In Kafka: " + r.what + "."})
 	}
 	return keys
@@ -344,7 +352,6 @@ type family struct {
 // security ones are never shown.
 var families = []family{
 	{"sasl.", noJVM, true},
-	{"security.providers", noJVM, true},
 	{"delegation.token.", noTokens, true},
 	{"password.encoder.", noZooKeeper, true},
 	{"listener.name.", "it cannot be set for a single listener", true},

@@ -5,16 +5,21 @@ import (
 	"time"
 )
 
-// capNotice returns a message saying that the value `text` exceeds k.Most and is treated as k.Most. It returns ""
-// if the value is not capped.
+// capNotice returns a message saying that the value `text` is treated as k.Least or k.Most, or "" if it applies as it is.
 func (k Key) capNotice(text string) string {
-	if v, err := ParseValue(k.Type, text); k.Most == 0 || err != nil || v.Int <= k.Most {
-		return ""
+	switch v, err := ParseValue(k.Type, text); {
+	case err != nil || k.Rule.check(v) != nil:
+	case k.Most > 0 && v.Int > k.Most:
+		return fmt.Sprintf("more than %d counts as %d", k.Most, k.Most)
+	case k.Least != nil && v.Int < *k.Least:
+		return fmt.Sprintf("less than %d counts as %d", *k.Least, *k.Least)
 	}
-	return fmt.Sprintf("more than %d counts as %d", k.Most, k.Most)
+	return ""
 }
 
-// CapWarning returns a warning if the value of a topic or broker setting exceeds the setting's effective maximum,
+func least(n int64) *int64 { return &n }
+
+// CapWarning returns a warning if the value of a topic or broker setting is outside the range that has an effect,
 // and "" otherwise.
 func CapWarning(name, text string) string {
 	k, known := topicIndex.find(name)

@@ -81,7 +81,7 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 
 func TestBrokerTable_NothingOverTheWireNamesAPlace(t *testing.T) {
 	for _, k := range config.BrokerKeys() {
-		if !k.Dynamic {
+		if !k.Dynamic || k.Type == config.Int || k.Type == config.Long { // A number names no place.
 			continue
 		}
 		if k.Type == config.Class || k.Sensitive {
@@ -90,7 +90,7 @@ func TestBrokerTable_NothingOverTheWireNamesAPlace(t *testing.T) {
 		for _, word := range []string{"dir", "path", "file", "class", "listener", "url", "server", "voters", "location"} {
 			for _, part := range strings.Split(k.Name, ".") {
 				if part == word || part == word+"s" {
-					if k.Name != "log.segment.delete.delay.ms" && k.Name != "file.delete.delay.ms" && k.Name != "controller.voters" { // node ids
+					if k.Name != "controller.voters" { // node ids
 						t.Errorf("%s can be changed over the wire and may name a place", k.Name)
 					}
 				}
@@ -333,7 +333,7 @@ func TestLoad_KafkasControllersBesideBootstrap(t *testing.T) {
 }
 
 func TestLoad_EveryRefusalIsReportedAtOnce(t *testing.T) {
-	_, _, err := config.Load(config.Sources{File: set("log.segment.bytes=x", "max.connections=0")})
+	_, _, err := config.Load(config.Sources{File: set("log.segment.bytes=x", "max.connections=-1")})
 	if err == nil || !strings.Contains(err.Error(), "log.segment.bytes") || !strings.Contains(err.Error(), "max.connections") {
 		t.Errorf("got %v", err)
 	}

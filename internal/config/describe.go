@@ -103,6 +103,13 @@ func (b *Broker) DescribeBroker(brokers int) []Described {
 	factor := TopicDefaults{}.EffectiveReplicationFactor(brokers)
 	derived := map[string]string{"default.replication.factor": fmt.Sprint(factor), "min.insync.replicas": fmt.Sprint(Topic{}.EffectiveMinISR(factor))}
 	derived[fetchSessionsKey] = fmt.Sprint(b.Connections)
+	defaults, _ := b.TopicInForce(nil) // An invalid default is reported by InvalidSettings.
+	offsets, transactions := b.OffsetsFactor(brokers), b.TransactionsFactor(brokers)
+	derived["offsets.topic.replication.factor"] = fmt.Sprint(b.DefaultInternalFactor(brokers))
+	derived["share.coordinator.state.topic.replication.factor"] = fmt.Sprint(offsets)
+	derived["share.coordinator.state.topic.min.isr"] = fmt.Sprint(defaults.EffectiveMinISR(offsets))
+	derived["transaction.state.log.replication.factor"] = fmt.Sprint(transactions)
+	derived["transaction.state.log.min.isr"] = fmt.Sprint(defaults.EffectiveMinISR(transactions))
 	if b.NodeID >= 0 {
 		derived["node.id"], derived["broker.id"] = fmt.Sprint(b.NodeID), fmt.Sprint(b.NodeID)
 	}
@@ -122,8 +129,7 @@ func (b *Broker) DescribeBroker(brokers int) []Described {
 
 // fallback is the value when nobody has set one.
 func (k Key) fallback(derived map[string]string) (string, bool) {
-	if k.Derived != "" {
-		text, ok := derived[k.Name]
+	if text, ok := derived[k.Name]; ok || k.Derived != "" {
 		return text, ok
 	}
 	return k.Default, !k.NoDefault
@@ -169,7 +175,7 @@ func (b *Broker) competing(name string) []Competing {
 func rescaled(k Key, name, text string) string {
 	for _, s := range k.Broker {
 		if s.Name == name {
-			return scaled(text, s.Unit)
+			return k.fromDefault(s, text)
 		}
 	}
 	return text

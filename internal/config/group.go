@@ -22,7 +22,13 @@ var groupIndex = newIndex([]Key{
 	{Name: GroupHeartbeatKey, Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
 		Broker: []Synonym{{Name: "group." + GroupHeartbeatKey, Unit: 1}},
 		Doc:    "How often a member with group.protocol=consumer sends a heartbeat."},
+	{Name: "consumer.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: ownAssignments,
+		Doc: "Kafka's shortest time between two assignments of a consumer group."},
+	{Name: "share.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: noAssignor,
+		Doc: "Kafka's shortest time between two assignments of a share group."},
 }, shareGroupTable)
+
+const ownAssignments = "the coordinator decides by itself when it computes an assignment"
 
 // GroupKeys returns the definitions of all per-group settings, sorted by name.
 func GroupKeys() []Key { return slices.Clone(groupIndex.keys) }
@@ -144,7 +150,7 @@ func (b *Broker) parseGroupSetting(name, text string) (string, error) {
 	case name == DeadLetterTopicKey && v.Text != "" && !strings.HasPrefix(v.Text, prefix):
 		return "", k.refuse(text, fmt.Sprintf("the name of a dead letter topic has to begin with %q, as in %s; the brokers' %s sets this",
 			prefix, clip(prefix+v.Text), DeadLetterPrefixKey))
-	case k.Type == String:
+	case k.Type == String, k.Ignored != "":
 		return v.Text, nil
 	}
 	if bounds := b.groupBounds(name); v.Int < bounds.Min || v.Int > bounds.Max {
@@ -163,15 +169,16 @@ func unknownGroupKey(name string) *ValueError {
 		return &ValueError{Key: clip(name), Cause: notStreams}
 	case name == "auto.offset.reset":
 		return &ValueError{Key: name, Cause: "a consumer sets that itself; a share group has " + ShareResetKey}
-	case name == "share.assignment.interval.ms", name == "share.assignor.offload.enable":
+	case name == "share.assignor.offload.enable":
 		return &ValueError{Key: name, Cause: "not supported: " + noAssignor}
-	case name == "consumer.assignment.interval.ms", name == "consumer.assignor.offload.enable":
-		return &ValueError{Key: name, Cause: "not supported: the coordinator decides by itself when it computes an assignment"}
+	case name == "consumer.assignor.offload.enable":
+		return &ValueError{Key: name, Cause: "not supported: " + ownAssignments}
 	}
 	return groupIndex.unknown("group", name)
 }
 
-// DescribeGroup returns the DescribeConfigs entries of a group with the given overrides, sorted by name.
+// DescribeGroup returns the DescribeConfigs entries of a group with the given overrides, sorted by name. Settings
+// without effect appear where they are set.
 func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 	g, s := b.GroupInForce(overrides), b.ShareGroupInForce(overrides)
 	numbers := map[string]int64{
@@ -185,6 +192,8 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 		var competing []Competing
 		if text, ok := overrides[k.Name]; ok {
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceGroup})
+		} else if k.Ignored != "" {
+			continue
 		}
 		ofDefault := k.Name
 		for _, synonym := range k.Broker {

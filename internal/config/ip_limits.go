@@ -40,6 +40,15 @@ func CheckAddressLimits(text string) error {
 	return nil
 }
 
+// CheckAdmitsClients refuses max.connections.per.ip=0 without an override, as Kafka does.
+func (l *Limits) CheckAdmitsClients() *ValueError {
+	if l.ConnectionsPerIP > 0 || len(l.addressLimits) > 0 {
+		return nil
+	}
+	return &ValueError{Key: "max.connections.per.ip", Value: "0",
+		Cause: "no client could connect; list the clients' IP addresses in " + AddressLimitsKey + ", or remove this limit"}
+}
+
 // warnAddressLimits adds a warning to the finding `f` if it is about AddressLimitsKey, and some entries have no effect.
 func warnAddressLimits(f *Finding) {
 	if f.Key != AddressLimitsKey {

@@ -42,15 +42,16 @@ type Key struct {
 	Ignored string
 	// Most is the highest value that has an effect, where Rule takes higher ones; 0: all have.
 	Most int64
+	// Least is the lowest value that has an effect, where Rule takes lower ones; nil: all have.
+	Least *int64
 	// PerListener: listener.name.NAME. before the name sets it for one listener.
 	PerListener bool
 	// Deprecated settings are listed only where somebody has set them.
 	Deprecated bool
 	// OnlyWhereSet topic settings are described only where somebody has set them, because Apache Kafka lacks them.
 	OnlyWhereSet bool
-	// Fixed topic settings accept only their default, and are never stored: an older broker pauses retention for a
-	// topic with a setting that it does not know.
-	Fixed bool
+	// Unlisted broker settings have an effect, but Kafka describes them only where somebody has set them.
+	Unlisted bool
 	// Broker lists, for a topic setting, the broker settings that give its default,
 	// the strongest first.
 	Broker []Synonym
@@ -108,6 +109,9 @@ func (k Key) Parse(text string) (Value, error) {
 	}
 	if err != nil {
 		return Value{}, k.refuse(text, err.Error())
+	}
+	if k.Least != nil {
+		v.Int = max(v.Int, *k.Least)
 	}
 	if k.Most > 0 {
 		v.Int = min(v.Int, k.Most)

@@ -125,6 +125,7 @@ func MirrorSettings(ofSource map[string]string, standby bool) map[string]string 
 	settings := map[string]string{}
 	for _, key := range slices.DeleteFunc(MirroredKeys(standby), IsSchemaValidationKey) {
 		value, stated := ofSource[key]
+		stated = stated && !OlderReleasesRefuse(key, value) // A mirror's settings are stored at every feature level.
 		switch {
 		case stated && ValidateTopic(map[string]string{key: value}) == nil && (value != "" || key == "cleanup.policy"):
 			settings[key] = value

@@ -55,7 +55,7 @@ func TestResolveGroup_RefusesWhatAShareGroupCannotHave(t *testing.T) {
 		{ShareIsolationKey, "serializable", "read_committed"},
 		{ShareResetKey, "none", "by_duration:P1DT12H"},
 		{DeadLetterTopicKey, "orders", `begin with "dlq."`},
-		{"share.assignment.interval.ms", "1000", "every member gets every partition"},
+		{"share.assignor.offload.enable", "true", "every member gets every partition"},
 		{"share.record.lock.duration", "20000", ShareLockKey},
 	} {
 		if _, err := b.ResolveGroup(nil, map[string]string{c.key: c.value}); err == nil || !strings.Contains(err.Error(), c.says) {

@@ -43,7 +43,7 @@ var tlsTable = perListener([]Key{
 	{Name: "ssl.enabled.protocols", Type: List, Default: "TLSv1.2,TLSv1.3", Importance: Medium,
 		Rule: Rule{Text: "TLSv1.2, TLSv1.3 or both", Check: tlsVersions},
 		Doc:  "The versions of TLS that are spoken. Others in the list are left out."},
-	{Name: "ssl.cipher.suites", Type: List, NoDefault: true, Importance: Low,
+	{Name: "ssl.cipher.suites", Type: List, Importance: Low,
 		Doc: "The suites that may be used, of those with authenticated encryption. Unset: all of them."},
 	{Name: "ssl.engine.factory.class", Type: Class, NoDefault: true, Importance: Low,
 		Doc: "A Java class that encrypts. On a listener with TLS only Kafka's default is accepted, because no class can be loaded."},

@@ -1,10 +1,5 @@
 package config
 
-import (
-	"fmt"
-	"strconv"
-)
-
 // Texts that several rows share.
 const (
 	flushedAnyway = "every append is part of the next flush round; nothing is acknowledged before it is durable"
@@ -72,7 +67,8 @@ var topicTable = []Key{
 	{Name: "max.compaction.lag.ms", Type: Long, Default: maxLong, Rule: atLeast(1), Importance: Medium,
 		Broker: one("log.cleaner.max.compaction.lag.ms"),
 		Doc:    "The longest time before a record is compacted."},
-	fixedKey("max.decompressed.message.bytes", Int, 2147483639, "Kafka's limit for a record after decompression.", batchBounded),
+	{Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639", Rule: between(1, 2147483639), Ignored: batchBounded,
+		Doc: "Kafka's limit for a record after decompression."},
 	{Name: "max.message.bytes", Type: Int, Default: "1048588", Rule: atLeast(0), Most: maxBatch, Importance: Medium,
 		Broker: one("message.max.bytes"), Doc: "The largest record batch that is accepted, in bytes, after compression."},
 	{Name: "message.downconversion.enable", Type: Bool, Default: "true", Deprecated: true, Broker: one("log.message.downconversion.enable"), Ignored: "only record format 2 is supported",
@@ -98,15 +94,16 @@ var topicTable = []Key{
 			"the topic's number of replicas."},
 	{Name: "preallocate", Type: Bool, Default: "false", Importance: Medium, Broker: one("log.preallocate"),
 		Doc: "Has no effect, because a segment reserves disk space as it grows."},
-	fixedKey("remote.copy.lag.bytes", Long, -1, "Kafka's number of newer bytes that an upload waits for.", notTiered),
-	fixedKey("remote.copy.lag.ms", Long, 0, "Kafka's delay before an upload.", notTiered),
+	{Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Ignored: notTiered,
+		Doc: "Kafka's number of newer bytes that an upload waits for."},
+	{Name: "remote.copy.lag.ms", Type: Long, Default: "0", Rule: atLeast(-1), Ignored: notTiered, Doc: "Kafka's delay before an upload."},
 	{Name: "remote.log.copy.disable", Type: Bool, Default: "false",
 		Doc: "Whether a tiered topic stops evicting records. Backups continue, and evicted records stay readable."},
 	{Name: "remote.log.delete.on.disable", Type: Bool, Default: "false",
 		Doc: "Whether remote.storage.enable=false deletes the evicted records. Otherwise they stay readable until retention deletes them."},
 	{Name: "remote.storage.enable", Type: Bool, Default: "false", Importance: Medium,
 		Doc: "Whether old records may leave the brokers' disks and be read from the store of archive.url."},
-	{Name: "retention.bytes", Type: Long, Default: "-1", Rule: atLeast(-1), Importance: Medium, Broker: one("log.retention.bytes"),
+	{Name: "retention.bytes", Type: Long, Default: "-1", Least: least(-1), Importance: Medium, Broker: one("log.retention.bytes"),
 		Doc: "The size of a partition above which its oldest segments are deleted; -1 means no limit."},
 	{Name: GroupsKey, Type: List, Rule: groupNames(), Importance: Medium,
 		Doc: "Consumer groups for which records are kept: retention, trims and tombstone expiry delete only what all of them have " +
@@ -118,8 +115,9 @@ var topicTable = []Key{
 		Doc:    "The age at which segments are deleted; -1 means no limit."},
 	{Name: "segment.bytes", Type: Int, Default: "1073741824", Rule: atLeast(1024), Importance: Medium, Broker: one("log.segment.bytes"),
 		Doc: "The size at which a segment is closed and the next one is started."},
-	{Name: "segment.index.bytes", Type: Int, Default: "10485760", Rule: atLeast(12), Broker: one("log.index.size.max.bytes"),
-		Doc: "The largest size of an index file; a segment whose index is full is closed."},
+	{Name: "segment.index.bytes", Type: Int, Default: "10485760", Rule: atLeast(4), Least: least(12),
+		Broker: one("log.index.size.max.bytes"),
+		Doc:    "The largest size of an index file; a segment whose index is full is closed."},
 	{Name: "segment.jitter.ms", Type: Long, Default: "0", Rule: atLeast(0), Ignored: "segment.ms applies without jitter",
 		Broker: []Synonym{{"log.roll.jitter.ms", 1}, {"log.roll.jitter.hours", 3_600_000}},
 		Doc:    "Kafka's maximum random reduction of segment.ms, so that segments do not all close at once."},
@@ -128,28 +126,6 @@ var topicTable = []Key{
 		Doc:    "The age at which a segment is closed even if it is not full."},
 	{Name: "unclean.leader.election.enable", Type: Bool, Default: "false", Importance: Medium, Broker: one("unclean.leader.election.enable"), Ignored: "a replica without all acknowledged records is never elected",
 		Doc: "Kafka's permission to elect a replica without all acknowledged records."},
-}
-
-// fixedKey returns a topic setting that is accepted only with the given value, for the reason `why`.
-func fixedKey(name string, kind Type, value int64, doc, why string) Key {
-	text := strconv.FormatInt(value, 10)
-	return Key{Name: name, Type: kind, Default: text, Fixed: true, Doc: doc, Ignored: why,
-		Rule: Rule{Text: "only " + text, Check: func(v Value) error {
-			if v.Int != value {
-				return fmt.Errorf("only %d is accepted, because %s; leave the setting out", value, why)
-			}
-			return nil
-		}}}
-}
-
-// IsFixedDefault reports whether the topic setting is Fixed and has its only valid value.
-func IsFixedDefault(name, value string) bool {
-	k, _ := topicIndex.find(name)
-	if !k.Fixed {
-		return false
-	}
-	_, err := k.Parse(value)
-	return err == nil
 }
 
 // maxBatch bounds max.message.bytes: a frame of the protocol cannot carry more

@@ -158,6 +158,7 @@ var suites = []suite{
 		args: []string{"-run", "NothingIsLost$"}},
 	{name: "mirror", pkg: "./tests/compat/mirror", tags: "rig", full: 30 * time.Minute, parallel: 3},
 	{name: "kerberos", pkg: "./tests/compat/kerberos", tags: "rig", full: 20 * time.Minute, parallel: 3},
+	{name: "settings", pkg: "./tests/compat/settings", tags: "rig", full: 10 * time.Minute},
 	{name: "shares", pkg: "./tests/compat/shares", tags: "rig", full: 15 * time.Minute},
 	{name: "guides", pkg: "./tests/manual/guides", tags: "rig", full: 10 * time.Minute},
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},

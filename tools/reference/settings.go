@@ -57,6 +57,9 @@ func writeSettings(p *page) error {
 	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, topic)
 	var group [][]string
 	for _, k := range config.GroupKeys() {
+		if k.Ignored != "" {
+			continue
+		}
 		ofBroker := ""
 		if len(k.Broker) > 0 {
 			ofBroker = code(k.Broker[0].Name)
@@ -69,6 +72,7 @@ func writeSettings(p *page) error {
 	p.table([]string{"setting", "values", "default", "notes", "meaning"}, broker)
 	p.add("## Settings without effect\n\n%s", ignoredIntro)
 	p.table([]string{"topic settings", "why they have no effect"}, ignoredRows(config.TopicKeys()))
+	p.table([]string{"group settings", "why they have no effect"}, ignoredRows(config.GroupKeys()))
 	p.table([]string{"broker settings", "why they have no effect"}, ignoredRows(config.BrokerKeys()))
 	return nil
 }
@@ -93,6 +97,9 @@ func values(k config.Key) string {
 	text := k.Type.String()
 	if k.Rule.Text != "" {
 		text += ", " + prose(k.Rule.Text)
+	}
+	if k.Least != nil {
+		text += fmt.Sprintf("; less than %d counts as that", *k.Least)
 	}
 	if k.Most > 0 {
 		text += fmt.Sprintf("; more than %d counts as that", k.Most)

@@ -130,6 +130,8 @@ func notListed(key string) error {
 	}
 	if k, known := config.BrokerKey(key); known && k.Deprecated {
 		return fmt.Errorf("no broker has set %s, which is deprecated", k.Name)
+	} else if k.Unlisted {
+		return fmt.Errorf("no broker has set %s; `holdfast config keys` shows its default", k.Name)
 	}
 	return failure.WithFix(fmt.Errorf("the brokers have no setting %s", display.Clean(key)), "`holdfast config keys` lists every setting.")
 }

@@ -160,7 +160,9 @@ func (a *app) completeSetting(cmd *cobra.Command, args []string, toComplete stri
 		return a.CompleteGroups(cmd, args, toComplete)
 	}
 	for _, k := range config.GroupKeys() {
-		list = append(list, k.Name+"=")
+		if k.Ignored == "" {
+			list = append(list, k.Name+"=")
+		}
 	}
 	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }

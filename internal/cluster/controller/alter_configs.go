@@ -89,7 +89,7 @@ func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings
 		kept = d.keepUnnamed(r.Resource, before, after)
 	}
 	if r.Resource.Type == meta.ResourceTopic {
-		maps.DeleteFunc(after, config.IsFixedDefault)
+		d.dropUnstoredDefaults(after)
 		removed := c.removedAfter(d, d.image.TopicByName(r.Resource.Name), r, after)
 		return kept, d.alterTopic(r.Resource, before, after, removed)
 	}

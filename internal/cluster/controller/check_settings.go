@@ -50,6 +50,17 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.BalanceWindowKey:     meta.LevelLoad,
 }
 
+// levelKafkaRanges is the first feature level at which every release accepts the values of config.OlderReleasesRefuse.
+const levelKafkaRanges = meta.LevelRemovedSettings
+
+// dropUnstoredDefaults removes the topic settings that only repeat a default and cannot be stored yet, so that a tool
+// can copy all settings of a Kafka topic at every feature level.
+func (d *decision) dropUnstoredDefaults(overrides map[string]string) {
+	if d.image.FeatureLevel() < levelKafkaRanges {
+		maps.DeleteFunc(overrides, config.IsUnstoredDefault)
+	}
+}
+
 // checkKnown rejects settings that the oldest release allowed at the current feature level would reject.
 func (d *decision) checkKnown(set map[string]string) *Error {
 	for _, key := range slices.Sorted(maps.Keys(set)) {
@@ -58,6 +69,11 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 		}
 		if config.IsSchemaValidationKey(key) {
 			if err := d.needLevel(meta.LevelSchemaChecks, key); err != nil {
+				return err
+			}
+		}
+		if config.OlderReleasesRefuse(key, set[key]) {
+			if err := d.needLevel(levelKafkaRanges, key+"="+clip(set[key])); err != nil {
 				return err
 			}
 		}
@@ -80,7 +96,7 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 	return nil
 }
 
-// withCapWarning returns `warning`, extended by a note if the setting's value is above the highest value that has
+// withCapWarning returns `warning`, extended by a note if the setting's value is outside the range that has
 // an effect.
 func withCapWarning(warning, key, value string) string {
 	capping := config.CapWarning(key, value)
@@ -170,6 +186,9 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 	if err := d.checkKnown(set); err != nil {
 		return err
 	}
+	if err := d.checkAdmitsClients(r, before, after); err != nil {
+		return err
+	}
 	if before[config.MinCompactionLagKey] == after[config.MinCompactionLagKey] &&
 		before[config.MaxCompactionLagKey] == after[config.MaxCompactionLagKey] {
 		return nil
@@ -187,6 +206,23 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// checkAdmitsClients rejects a change after which no client may connect. Only this node's configuration file is known.
+func (d *decision) checkAdmitsClients(r meta.Resource, before, after map[string]string) *Error {
+	if v, err := config.ParseValue(config.Int, after["max.connections"]); err == nil && v.Int == 0 {
+		return refuse(kafka.ErrInvalidConfig, "max.connections=0: no client could connect; expected at least 1")
+	}
+	check := func(settings map[string]string) *config.ValueError {
+		if r.IsCluster() {
+			return d.in.Config.InForce(settings, nil).CheckAdmitsClients()
+		}
+		return d.in.Config.InForce(d.image.Config(meta.ClusterResource()), settings).CheckAdmitsClients()
+	}
+	if err := check(after); err != nil && check(before) == nil {
+		return refusedSetting(err)
 	}
 	return nil
 }

@@ -52,6 +52,14 @@ func (w *world) plainTopic(name string) meta.Resource {
 	return meta.TopicResource(name)
 }
 
+// widened has a value of each setting that the releases up to meta.LevelBrokerTLS accept in a narrower range.
+var widened = map[string]string{
+	"retention.bytes": "-2", "log.retention.bytes": "-2", "log.retention.ms": "-2", "log.flush.interval.ms": "-1",
+	"segment.index.bytes": "4", "log.index.size.max.bytes": "11", "num.partitions": "100001",
+	"max.connections": "0", "max.connections.per.ip": "0",
+	"max.decompressed.message.bytes": "1", "remote.copy.lag.bytes": "0", "remote.copy.lag.ms": "-1",
+}
+
 // The testdata file lists the settings that the release at feature level 3 accepts through the API. Every newer
 // setting must require a feature level.
 func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
@@ -73,14 +81,13 @@ func TestSettings_NewOnesWaitForTheirLevel(t *testing.T) {
 		if k.Most > 0 {
 			value = fmt.Sprint(k.Most + 1)
 		}
+		value = cmp.Or(widened[k.Name], value)
 		if !slices.Contains(released, strings.TrimSpace(fmt.Sprintln(kind, k.Name, k.Type, k.Rule.Text))) {
 			w.wantChange(kafka.ErrUnsupportedVersion, r, k.Name+"="+value)
 		}
 	}
 	for _, k := range config.TopicKeys() {
-		if !k.Fixed { // never stored
-			try("T", topic, k)
-		}
+		try("T", topic, k)
 	}
 	for _, k := range config.BrokerKeys() {
 		if k.Dynamic {
@@ -137,15 +144,47 @@ func TestSettings_NoContradictionWhileAnOlderReleaseMayReturn(t *testing.T) {
 }
 
 // Release 0.4.0 does not know these settings, and would pause retention for a topic that had one.
-func TestSettings_FixedOnesAreAcceptedButNotStored(t *testing.T) {
-	w, r := newWorld(t, 1), meta.TopicResource("t")
+func TestSettings_KafkasNewestDefaultsAreStoredOnlyAfterTheUpgrade(t *testing.T) {
+	w, r := worldBelow(t, meta.LevelBrokerTLS), meta.TopicResource("t")
 	w.mustDo(create(topic("t", 1, 1, "remote.copy.lag.ms", "0")))
 	created := w.image.Config(r)["remote.copy.lag.ms"]
 	w.wantChange(kafka.ErrNone, r, "remote.copy.lag.bytes=-1")
-	w.wantChange(kafka.ErrInvalidConfig, r, "max.decompressed.message.bytes=1000")
 	if altered := w.image.Config(r)["remote.copy.lag.bytes"]; created != "" || altered != "" {
 		t.Errorf("stored %q at the creation and %q at the change", created, altered)
 	}
+	w.mustDo(controller.FinalizeLevel{Level: meta.LevelRemovedSettings})
+	w.wantChange(kafka.ErrNone, r, "remote.copy.lag.bytes=-1")
+	if stored := w.image.Config(r); stored["remote.copy.lag.bytes"] != "-1" {
+		t.Errorf("stored %v after the upgrade", stored)
+	}
+}
+
+func TestSettings_WiderRangesWaitForTheUpgrade(t *testing.T) {
+	w := worldBelow(t, meta.LevelBrokerTLS)
+	topic := w.plainTopic("t")
+	for name, value := range widened {
+		r := meta.ClusterResource()
+		if _, isTopic := config.TopicKey(name); isTopic {
+			r = topic
+		}
+		w.wantChange(kafka.ErrUnsupportedVersion, r, name+"="+value)
+	}
+	w.wantChange(kafka.ErrUnsupportedVersion, meta.BrokerResource(1), "num.recovery.threads.per.data.dir=4")
+	w.wantChange(kafka.ErrUnsupportedVersion, meta.GroupResource("g"), "consumer.assignment.interval.ms=0")
+	w.wantChange(kafka.ErrNone, topic, "retention.bytes=-1", "segment.index.bytes=12")
+	if got := config.MirrorSettings(widened, false)["retention.bytes"]; got != "-1" {
+		t.Errorf("a mirror stores retention.bytes=%s", got)
+	}
+}
+
+func TestSettings_NoChangeKeepsAllClientsOut(t *testing.T) {
+	w, cluster := worldBelow(t, meta.FeatureLevelMax), meta.ClusterResource()
+	w.wantChange(kafka.ErrInvalidConfig, cluster, "max.connections=0")
+	w.wantChange(kafka.ErrInvalidConfig, cluster, "max.connections.per.ip=0")
+	w.wantChange(kafka.ErrInvalidConfig, meta.BrokerResource(2), "max.connections.per.ip=0", config.AddressLimitsKey+"=a.example:5")
+	w.wantChange(kafka.ErrNone, cluster, "max.connections.per.ip=0", config.AddressLimitsKey+"=10.0.0.7:5")
+	w.wantChange(kafka.ErrInvalidConfig, cluster, config.AddressLimitsKey)
+	w.wantChange(kafka.ErrNone, cluster, "max.connections.per.ip", config.AddressLimitsKey)
 }
 
 func TestSettings_AddressLimitsAreChecked(t *testing.T) {

@@ -102,7 +102,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
-	maps.DeleteFunc(overrides, config.IsFixedDefault)
+	d.dropUnstoredDefaults(overrides)
 	d.pinDurability(t.Name, overrides)
 	tiering := tieringChange{name: t.Name, after: overrides, isCopy: !n.needsFloor}
 	tiering.pin(d)
@@ -207,10 +207,10 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 		p.partitions = d.settings().Partitions
 	}
 	if t.Name == kafka.OffsetsTopic && p.factor == Default {
-		p.factor = defaultInternalFactor(d.settings(), usable)
+		p.factor = d.settings().DefaultInternalFactor(usable)
 	}
 	if t.Name == kafka.TransactionsTopic {
-		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsReplicaCount(d.image), usable))
+		p.factor = max(d.settings().TransactionsFactor(usable), min(offsetsReplicaCount(d.image), usable))
 	}
 	if t.Name == kafka.SchemasTopic {
 		p.factor = min(d.schemasFactor(usable), max(usable, d.settings().EffectiveReplicationFactor(usable)))

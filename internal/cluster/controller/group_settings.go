@@ -47,6 +47,9 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 	if refusal := g.checkShareSettings(newlySet(before, after)); refusal != nil {
 		return "", refusal
 	}
+	if refusal := g.d.checkKnown(newlySet(before, after)); refusal != nil {
+		return "", refusal
+	}
 	switch had, has := len(before) > 0, len(after) > 0; {
 	case has && !had && g.count >= GroupsWithSettingsMax:
 		return "", refuse(kafka.ErrPolicyViolation, "%d groups have settings of their own, and no more may: remove those of groups "+

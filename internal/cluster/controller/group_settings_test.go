@@ -43,7 +43,7 @@ func TestGroupSettings_AreJudged(t *testing.T) {
 		{key: config.DeadLetterTopicKey, value: "dlq.not-there-yet", stored: "dlq.not-there-yet"},
 		{key: config.DeadLetterTopicKey, value: "jobs", says: `has to begin with "dlq.", as in dlq.jobs`},
 		{key: config.DeadLetterTopicKey, value: "dlq.a/b", says: "a character other than letters"},
-		{key: "consumer.assignment.interval.ms", value: "0", says: "not supported"},
+		{key: "consumer.assignor.offload.enable", value: "true", says: "not supported"},
 	} {
 		w := newWorld(t, 1)
 		got := outcomes(w, change(billing, c.op, c.key, c.value))[0]

@@ -163,38 +163,6 @@ func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 	return nil
 }
 
-// defaultInternalFactor returns the replication factor of an internal topic whose own factor is not set. From three
-// brokers on it is at least 3, because many clusters keep Kafka's default.replication.factor=1 and give each of
-// their real topics more.
-func defaultInternalFactor(s *config.Broker, brokers int) int {
-	const enough = 3
-	factor := s.EffectiveReplicationFactor(brokers)
-	if brokers >= enough {
-		return max(factor, enough)
-	}
-	return factor
-}
-
-// offsetsFactor returns the replication factor of __consumer_offsets for a cluster with the given number of
-// brokers.
-func offsetsFactor(s *config.Broker, brokers int) int {
-	if s.OffsetsReplicationFactor > 0 {
-		return s.OffsetsReplicationFactor
-	}
-	return defaultInternalFactor(s, brokers)
-}
-
-// transactionsFactor returns the replication factor of __transaction_state. It is at least that of
-// __consumer_offsets, because many Kafka configuration files say 1, and a transaction's outcome must be as safe as
-// the offsets that it commits.
-func transactionsFactor(s *config.Broker, brokers int) int {
-	own := s.Transactions.ReplicationFactor
-	if own <= 0 {
-		own = min(defaultInternalFactor(s, brokers), brokers)
-	}
-	return max(own, offsetsFactor(s, brokers))
-}
-
 // offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its
 // reassignment, regardless of the settings.
 func offsetsReplicaCount(image *meta.Image) (most int) {
@@ -210,9 +178,9 @@ func offsetsReplicaCount(image *meta.Image) (most int) {
 func (d *decision) internalFactor(topic string, live int) int {
 	switch topic {
 	case kafka.TransactionsTopic:
-		return min(transactionsFactor(d.settings(), live), live)
+		return min(d.settings().TransactionsFactor(live), live)
 	case kafka.SchemasTopic:
 		return min(d.schemasFactor(live), live)
 	}
-	return min(offsetsFactor(d.settings(), live), live)
+	return min(d.settings().OffsetsFactor(live), live)
 }

@@ -35,10 +35,10 @@ func (d *decision) checkOpenFiles(topic string, partitions, factor int) *Error {
 func (d *decision) internalReserve() (replicas int) {
 	s, hosts := d.settings(), len(d.image.Hosts())
 	if d.image.TopicByName(offsetsTopic) == nil {
-		replicas += s.OffsetsPartitions * max(s.OffsetsReplicationFactor, defaultInternalFactor(s, hosts))
+		replicas += s.OffsetsPartitions * max(s.OffsetsReplicationFactor, s.DefaultInternalFactor(hosts))
 	}
 	if d.image.FeatureLevel() >= meta.LevelTransactions && d.image.TopicByName(kafka.TransactionsTopic) == nil {
-		replicas += s.Transactions.Partitions * transactionsFactor(s, hosts)
+		replicas += s.Transactions.Partitions * s.TransactionsFactor(hosts)
 	}
 	return replicas
 }

@@ -27,7 +27,7 @@ func CreateSchemasTopic() CreateTopics {
 // can exceed that of __consumer_offsets, which many Kafka configuration files set to 1, because a schema must be as
 // safe as the records that use it.
 func (d *decision) schemasFactor(brokers int) int {
-	return max(offsetsFactor(d.settings(), brokers), offsetsReplicaCount(d.image), defaultInternalFactor(d.settings(), brokers))
+	return max(d.settings().OffsetsFactor(brokers), offsetsReplicaCount(d.image), d.settings().DefaultInternalFactor(brokers))
 }
 
 // NoteErasure is the command that records in the loss ledger that the schema with this id is about to be erased.

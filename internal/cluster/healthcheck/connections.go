@@ -33,6 +33,7 @@ func (u *ConnectionUse) AddAddress(count, limit int) {
 func Connections(u ConnectionUse) (c finding.Finding) {
 	const advice = ". `holdfast cluster connections` shows which clients hold them"
 	isNear := func(count, limit int) bool { return int64(count)*100 >= int64(limit)*connectionsWarnPercent }
+	u.AddressLimit = max(u.AddressLimit, 1) // It is 0 if only some addresses are admitted, and none of them is connected.
 	limit := fmt.Sprintf("max.connections is %d", u.Limit)
 	if u.LimitedByFiles {
 		limit = fmt.Sprintf("the limit of open files (ulimit -n) allows %d", u.Limit)

@@ -12,14 +12,17 @@ package api
 // Deviations from Apache Kafka:
 //   - An operator asks any broker for the settings of the others.
 //   - A topic that a restore or a link still fills has the read-only entry holdfast.copying.
+//   - Holdfast's commands also get the defaults that Kafka omits, which `cluster config get` shows.
+//   - tests/compat/settings/testdata/differences.txt lists the differences of single settings.
 //   - Broker loggers are listed without settings; client metrics have none.
-//   - A group has no settings of assignors or of streams groups. Those of share groups are listed from their feature level on.
+//   - A group has no settings of streams groups. Those of share groups are listed from their feature level on.
 
 import (
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -45,7 +48,7 @@ func (a *API) describeConfigs(r *Request) (*Reply, Pending) {
 	}
 	q.Resources = firsts(q.Resources, func(x *wire.DescribeConfigsRequestResource) resource { return resource{x.ResourceType, x.ResourceName} })
 	for i := range q.Resources {
-		out.Resources = append(out.Resources, a.describeResource(r.Conn, &q, &q.Resources[i]))
+		out.Resources = append(out.Resources, a.describeResource(r, &q, &q.Resources[i]))
 	}
 	return respond(r, &out), nil
 }
@@ -78,7 +81,8 @@ func (a *API) describedElsewhere(ctx context.Context, other kafka.BrokerID, vers
 	return &out
 }
 
-func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire.DescribeConfigsRequestResource) wire.DescribeConfigsResponseResource {
+func (a *API) describeResource(r *Request, q *wire.DescribeConfigsRequest,
+	in *wire.DescribeConfigsRequestResource) wire.DescribeConfigsResponseResource {
 	out := wire.DescribeConfigsResponseResource{ResourceType: in.ResourceType, ResourceName: in.ResourceName}
 	refuse := func(code kafka.ErrorCode, why string) wire.DescribeConfigsResponseResource {
 		out.ErrorCode, out.ErrorMessage = int16(code), &why
@@ -86,7 +90,7 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 	}
 	none := ""
 	out.ErrorMessage = &none
-	if code, why := a.configRefusal(c, wire.KeyDescribeConfigs, in.ResourceName, configField(in.ResourceType)); code != kafka.ErrNone {
+	if code, why := a.configRefusal(r.Conn, wire.KeyDescribeConfigs, in.ResourceName, configField(in.ResourceType)); code != kafka.ErrNone {
 		return refuse(code, why)
 	}
 	image := a.o.Quorum.Image()
@@ -137,7 +141,9 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		return refuse(kafka.ErrInvalidRequest, "resources of this type have no settings here")
 	}
 	for _, d := range list {
-		if wanted(in.ConfigNames, d.Key.Name) {
+		// A tool that removes a throttle may wait until it is no longer described.
+		isOmitted := d.Key.Unlisted && d.Source == config.SourceDefault && !isFromCommand(r)
+		if !isOmitted && wanted(in.ConfigNames, d.Key.Name) {
 			out.Configs = append(out.Configs, describedConfig(q, d))
 		}
 	}
@@ -178,6 +184,12 @@ func clusterDefaults(in []config.Described) (out []config.Described) {
 		}
 	}
 	return out
+}
+
+// isFromCommand reports whether one of Holdfast's commands asks, directly or through another broker.
+func isFromCommand(r *Request) bool {
+	_, isForwarded := r.Conn.Peer()
+	return isForwarded || strings.HasPrefix(r.clientID(), "holdfast")
 }
 
 func wanted(names []string, name string) bool {

@@ -664,15 +664,14 @@ var differences = append([]difference{
 // have and Kafka has not is not compared.
 func brokerDifferences() (out []difference) {
 	for _, row := range []struct{ why, names string }{
-		{"a change over the wire names no file, class, address or secret", `listeners] listener.security.protocol.map] config.providers] cordoned.log.dirs] metric.reporters] principal.builder.class] num.recovery.threads.per.data.dir] remote.log.index.file.cache.total.size.bytes] sasl. ssl.`},
+		{"a change over the wire names no file, class, address or secret", `listeners] listener.security.protocol.map] ` +
+			`config.providers] cordoned.log.dirs] metric.reporters] principal.builder.class] sasl. ssl.`},
 		{"may be changed while the broker runs", `auto.create.topics.enable] default.replication.factor] delete.topic.enable] num.partitions]`},
 		{"what the recorded broker was told", `advertised.listeners] broker.id] node.id] controller.listener.names] controller.quorum.voters] log.dir] log.dirs] process.roles] offsets.topic.replication.factor] transaction.state.log.min.isr] transaction.state.log.replication.factor]`},
 		{"another default", `broker.heartbeat.interval.ms] broker.session.timeout.ms] replica.lag.time.max.ms] ` +
 			`share.coordinator.state.topic. log.flush.interval.m max.connections] ` +
-			`max.incremental.fetch.session.cache.slots] min.insync.replicas] security.providers]`},
+			`max.incremental.fetch.session.cache.slots] min.insync.replicas]`},
 		{"no Java class is a default", `remote.log.metadata.manager.class.name]`},
-		{"unset rather than empty", `kafka.metrics.reporters]`},
-		{"a class by its meaning", `authorizer.class.name] replica.selector.class]`},
 	} {
 		for _, name := range strings.Fields(row.names) {
 			out = append(out, difference{"32_describe_configs", thisBroker, "Resources[1].Configs[" + name, row.why})

@@ -50,7 +50,7 @@ func newMenu(level Level, excluded []string) *Menu {
 	for _, k := range keys {
 		c := choice{k.Name, validValues(k)}
 		isSpared := slices.ContainsFunc(excluded, func(text string) bool { return strings.Contains(k.Name, text) })
-		if isSpared || k.Fixed || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
+		if isSpared || len(c.values) == 0 || level == Dynamic && !k.Dynamic {
 			continue
 		}
 		m.all = append(m.all, c)
@@ -104,8 +104,10 @@ func validValues(k config.Key) []string {
 		}
 	}
 	return slices.DeleteFunc(values, func(v string) bool {
-		_, err := k.Parse(v)
-		return err != nil
+		// Every release in a test must accept the value. One below k.Least would only repeat that bound.
+		parsed, err := k.Parse(v)
+		written, _ := config.ParseValue(k.Type, v) // Parse has the same error.
+		return err != nil || written.Int < parsed.Int || config.OlderReleasesRefuse(k.Name, v)
 	})
 }
 

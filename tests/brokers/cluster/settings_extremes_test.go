@@ -41,9 +41,12 @@ func TestExtremes_ABrokerServesWithTheSmallestAndTheLargestNumbers(t *testing.T)
 		"broker.session.timeout.ms", "broker.heartbeat.interval.ms"} // these set how long a dead broker is waited for
 	forbidding := []string{"max.connections", "message.max.bytes", "message.timestamp.", "offsets.commit.timeout.ms"}
 	for name, lines := range map[string][]string{
-		"smallest": extremes([]string{"-1", "0", "1", "12", "100", "1024", "1048576"}, slices.Concat(always, forbidding)...),
-		"one":      extremes([]string{"1"}, slices.Concat(always, forbidding)...),
-		"largest":  extremes([]string{"9223372036854775807", "2147483647", "86400000", "3600000"}, always...),
+		"smallest":   extremes([]string{"-1", "0", "1", "4", "100", "1024", "1048576"}, slices.Concat(always, forbidding)...),
+		"negative":   extremes([]string{"-9223372036854775808", "-2147483648", "-32768"}, slices.Concat(always, forbidding)...),
+		"one":        extremes([]string{"1"}, slices.Concat(always, forbidding)...),
+		"sessions":   {"broker.session.timeout.ms", "1", "broker.heartbeat.interval.ms", "1"},
+		"heartbeats": {"broker.heartbeat.interval.ms", "2147483647"},
+		"largest":    extremes([]string{"9223372036854775807", "2147483647", "86400000", "3600000"}, always...),
 	} {
 		t.Run(name, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {

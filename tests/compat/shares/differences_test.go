@@ -119,7 +119,6 @@ var differences = []struct {
 		"deletions: offsets again":                           ok,
 	}},
 	{"there is no assignor to tune", at{
-		"settings: share.assignment.interval.ms=500":    "INVALID_CONFIG",
 		"settings: share.assignor.offload.enable=false": "INVALID_CONFIG",
 	}},
 }
