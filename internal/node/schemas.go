@@ -37,8 +37,8 @@ func (n *Node) buildSchemas(background context.Context) {
 	n.schemas.registrar = schemastoresvc.New(background, schemastoresvc.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
 		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
 		Faults: n.plant.coord().Faults})
-	n.schemas.service = schemaapi.New(schemaapi.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Authorizer: schemaAuth{n},
-		Audit: n.auditLog(), Clock: n.o.Env.Clock})
+	n.schemas.service = schemaapi.New(background, schemaapi.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send,
+		Authorizer: schemaAuth{n}, Audit: n.auditLog(), Clock: n.o.Env.Clock})
 }
 
 func (n *Node) listenSchemas(background context.Context) (err error) {

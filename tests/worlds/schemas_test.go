@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/archivecall"
@@ -32,7 +33,7 @@ func (s *site) registries() (all []schemacopy.Registry) {
 	return all
 }
 
-// typed is a topic in which each record has a new schema.
+// typed is a topic in which each record has a new schema. It validates their ids.
 type typed struct {
 	*meanings.Ledger
 	w    *world
@@ -40,7 +41,8 @@ type typed struct {
 }
 
 func (s *site) newTyped(topic string) typed {
-	s.createTopic(topic, 1)
+	s.createTopic(topic, 1, "confluent.value.schema.validation", "true",
+		"confluent.value.subject.name.strategy", "TopicRecordNameStrategy")
 	return typed{Ledger: &meanings.Ledger{Topic: topic}, w: s.w, site: s}
 }
 
@@ -57,12 +59,17 @@ func (t typed) unlessFinding(where string, err error) error {
 func (t typed) writeUntil(ctx context.Context, dice *rand.Rand) {
 	c, brokers := t.site.producer(), t.site.registries()
 	defer c.Close()
+	last := int64(-1) // The client runs its callbacks one at a time, in the order of the sends.
 	write := func(e meanings.Entry) {
 		t.w.record("%s: schema %d has id %d", t.Topic, e.Number, e.ID)
-		c.Produce(context.Background(), &kgo.Record{Topic: t.Topic, Key: e.Key(), Value: e.Value()}, func(_ *kgo.Record, err error) {
+		c.Produce(context.Background(), &kgo.Record{Topic: t.Topic, Key: e.Key(), Value: e.Value()}, func(r *kgo.Record, err error) {
 			if err != nil {
 				t.w.fail("%s: record %d has failed: %v", t.Topic, e.Number, err)
 			}
+			if r.Offset <= last {
+				t.w.fail("%s: record %d at offset %d has overtaken the one at %d", t.Topic, e.Number, r.Offset, last)
+			}
+			last = r.Offset
 		})
 	}
 	for ; ctx.Err() == nil; <-time.After(6 * t.w.pace(dice)) {
@@ -78,6 +85,23 @@ func (t typed) writeUntil(ctx context.Context, dice *rand.Rand) {
 		return t.unlessFinding("under load", t.Step(ctx, brokers, dice, write))
 	})
 	t.w.insist("the writes to "+t.Topic+" are acknowledged", c.Flush)
+}
+
+// writeUnregistered sends a record with an id that no schema has. It returns nil if the record is refused as invalid.
+func (t typed) writeUnregistered(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	c := t.site.client(kgo.DisableIdempotentWrite())
+	defer c.Close()
+	err := c.ProduceSync(ctx, &kgo.Record{Topic: t.Topic, Value: []byte{0, 0, 0, 0, 7}}).FirstErr()
+	if err == nil {
+		t.w.fail("%s has accepted an id that is not registered", t.Topic)
+	}
+	if !errors.Is(err, kerr.InvalidRecord) {
+		return err
+	}
+	t.w.tried("an unregistered id is refused")
+	return nil
 }
 
 // checkRecords checks that each record decodes with the schema registry of the site `at`.
@@ -116,6 +140,7 @@ func beginSchemas(w *world) func() {
 	for i := range brokersEach { // Use several writers, so that the others continue while one waits for an isolated broker.
 		w.tasks.Go(func() { t.writeUntil(w.loading, w.dice(fmt.Sprint("schemas ", i))) })
 	}
+	w.repeat("unregistered ids", 4*time.Second, func(*rand.Rand) { w.record("an unregistered id: %v", t.writeUnregistered(w.loading)) })
 	tryRestore := func(dice *rand.Rand) error {
 		restores++
 		return t.restoreAt(fmt.Sprint("reader", restores, "-"), dice)
@@ -130,6 +155,7 @@ func beginSchemas(w *world) func() {
 		})
 	}
 	return func() {
+		w.insist("an unregistered id is refused", t.writeUnregistered)
 		t.checkIDs(w.main, claim{what: "the cluster", since: time.Now()})
 		t.checkRecords(w.main, "a record", w.main.read(t.Topic, 0, int64(len(t.Entries()))).records)
 		if dice := w.dice("last restore of schemas"); w.store != nil {

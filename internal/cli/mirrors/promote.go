@@ -255,6 +255,7 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	writeSchemas(p, plan.Schemas)
 	writeSchemaProblems(p, plan.Schemas)
+	writeMissingSubjects(p, plan.NoSubjects)
 	o.warnOfMissingSchemas(p, plan)
 	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {

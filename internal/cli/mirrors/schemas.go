@@ -32,6 +32,12 @@ func writeSchemaProblems(p *page, s *mirrorcall.Schemas) {
 	}
 }
 
+func writeMissingSubjects(p *page, missing []cutover.Obstacle) {
+	for _, o := range missing {
+		p.Line("warning: %s. Import its schemas, or turn its validation off before you start its producers", o.String())
+	}
+}
+
 // warnOfMissingSchemas writes a warning if a promotion cannot be sure that all schemas were copied from the source.
 func (o *promoteRun) warnOfMissingSchemas(p *page, plan cutover.PromotionPlan) {
 	switch s := plan.Schemas; {

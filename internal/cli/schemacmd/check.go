@@ -3,13 +3,16 @@ package schemacmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/scan"
@@ -21,6 +24,9 @@ const checkLong = `Read a topic up to where it ends now, and ask the cluster's r
 values and id headers, and for all that these schemas refer to. Run it after a forced recovery, a
 restore or a fail-over. It decodes no record, joins no group, and needs the Read permission on the
 topic.
+
+It also counts the keys and values that the validation of schema ids would refuse, by the topic's
+subject name strategies. These counts do not change the exit status.
 
 The exit status is 10 if an id is missing, and else 11 if something could not be read or asked.
 At most 10,000 ids of keys and as many of values are checked.`
@@ -41,6 +47,7 @@ func (a *app) checkCommand() *cobra.Command {
 type checkedTopic struct {
 	Topic string `json:"topic"`
 	schemainfo.CheckResult
+	Validation []schemainfo.Validation `json:"validation"`
 }
 
 func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) error {
@@ -58,7 +65,12 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 		a.Say("the check makes the brokers download %s; Ctrl-C ends it", text)
 	}
 	slow := a.Streams.Clock.AfterFunc(ops.WaitNoticeDelay, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
-	c := checkedTopic{topic, a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
+	c := checkedTopic{Topic: topic, CheckResult: a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
+	for _, rule := range config.SubjectStrategies(a.settingsOf(ctx, topic)).Rules(topic) {
+		if slices.Contains(parts, rule.Part) {
+			c.Validation = append(c.Validation, a.registry().Validate(ctx, c.CheckResult, rule))
+		}
+	}
 	slow.Stop()
 	switch err := a.Show(c, c.write); {
 	case err != nil:
@@ -69,6 +81,33 @@ func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) 
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil
+}
+
+// settingsOf returns no settings to a user who may not read them. The default strategy then applies, and the output names it.
+func (a *app) settingsOf(ctx context.Context, topic string) map[string]string {
+	settings := map[string]string{}
+	for _, t := range ops.TopicSettings(ctx, a.Client, []string{topic}) {
+		for _, c := range t.Configs {
+			settings[c.Key] = c.MaybeValue()
+		}
+	}
+	return settings
+}
+
+func writeValidation(p *connect.Page, v schemainfo.Validation) {
+	var reasons []string
+	if v.WithoutID > 0 {
+		reasons = append(reasons, fmt.Sprintf("%d without an id", v.WithoutID))
+	}
+	if len(v.RefusedIDs) > 0 {
+		reasons = append(reasons, fmt.Sprintf("%d with an id that does not fit, such as %s", v.Refused-v.WithoutID, v.RefusedIDs[0]))
+	}
+	if v.Refused > 0 {
+		p.Line("Validating %ss by %s would refuse %s.", v.Part, v.Strategy, strings.Join(reasons, ", and "))
+	}
+	if v.Unknown != "" {
+		p.Line("It is unknown whether validation would accept the ids of all %ss: %s", v.Part, v.Unknown)
+	}
 }
 
 func (c checkedTopic) write(p *connect.Page, _ bool) {
@@ -85,6 +124,9 @@ func (c checkedTopic) write(p *connect.Page, _ bool) {
 	}
 	p.Line("%s: %s read; of the ids %d resolved, %d missing, %d unknown",
 		c.Topic, units.Plural(c.Records, "record"), counts[schemainfo.Resolved], counts[schemainfo.Missing], counts[schemainfo.Unknown])
+	for _, v := range c.Validation {
+		writeValidation(p, v)
+	}
 	if c.State == schemainfo.Missing {
 		p.Line("A schema that was first registered here gets its id back when it is registered again, by its producer or from its file.")
 		p.Line("The ids of another registry come with \"holdfast schema import\".")

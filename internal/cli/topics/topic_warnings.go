@@ -43,6 +43,9 @@ func (w warner) settings(topic string, s plan.SettingWarnings) {
 		w.warn("%s: no running broker has the rack %q, so check the name; `holdfast cluster info` shows the racks",
 			config.LeaderRacksKey, rack)
 	}
+	for _, text := range s.Schemas {
+		w.warn("%s", text)
+	}
 	for _, key := range s.Ignored {
 		w.warn("%s has no effect in Holdfast: %s", key.Name, key.Ignored)
 	}

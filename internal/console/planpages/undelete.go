@@ -27,7 +27,7 @@ type undeletion struct {
 	reassignment.DeletedTopic
 	As    string
 	Force bool
-	// Warning is the brokers' warning that the topic is below the cluster's floor.
+	// Warning is the brokers' warning about the topic's settings, for example that it is below the cluster's floor.
 	Warning string
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
@@ -243,6 +244,9 @@ func (p *restorePlanner) addTopic(t *archive.Topic, name string, defaults map[st
 	}
 	x.Settings = p.settingsOf(t, x.Replicas, defaults)
 	p.adviseUndelete(t)
+	if warning := policy.RenameWarning(x.Settings, t.Name, name); warning != "" {
+		p.warn("%s", warning)
+	}
 	// retention.groups is set only when the restore ends. Until then it would keep the log start offset from
 	// advancing to that of the restore point.
 	created := maps.Clone(x.Settings)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
@@ -177,7 +178,7 @@ func (r *Report) checkTopics(plan CopyPlan, unreadable []string) {
 }
 
 func (r *Report) checkSettings(topics []string, settings map[string]map[string]string) {
-	var hidden, compacted, old []string
+	var hidden, compacted, old, validating []string
 	byText := map[string][]string{}
 	for _, name := range topics {
 		own, told := settings[name]
@@ -189,6 +190,9 @@ func (r *Report) checkSettings(topics []string, settings map[string]map[string]s
 		}
 		if isOldFormat(own["message.format.version"]) {
 			old = append(old, name)
+		}
+		if config.SchemaValidation(config.MirrorSettings(own, false)).IsOn() {
+			validating = append(validating, name)
 		}
 		for _, text := range uncopied(own) {
 			byText[text] = append(byText[text], name)
@@ -204,6 +208,8 @@ func (r *Report) checkSettings(topics []string, settings map[string]map[string]s
 		r.add(finding.Finding{Severity: finding.Warning, Subject: "settings", Text: text, Names: byText[text]})
 	}
 	r.conclude("settings", "all that matter are copied")
+	r.addIfAny(finding.Finding{Severity: finding.Passing, Subject: "settings", Names: validating,
+		Text: "these topics validate schema ids, so their promotion needs their subjects in this cluster's registry"})
 	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "topics",
 		Text:  "compacted topics are read in full once more before their promotion",
 		Names: compacted, Fix: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})

@@ -32,6 +32,8 @@ const (
 	Uninherited mirrorsource.Cause = "uninherited"
 	// Unfinished means that the source topic is itself being restored, or is itself a mirror.
 	Unfinished mirrorsource.Cause = "unfinished"
+	// NoSubject means that a topic validates schema ids, and that the local registry is not known to have a subject for it.
+	NoSubject mirrorsource.Cause = "no-subject"
 )
 
 // NoLink is the cause of the error for a link name that is neither in the cluster's metadata nor in the broker's
@@ -54,6 +56,9 @@ var fixes = map[mirrorsource.Cause]string{
 		"then `holdfast mirror accept LINK --cause late`",
 	Uninherited: "Stop the group here, and run `holdfast mirror create LINK --topics TOPIC` again: it gives the new copy these offsets",
 	Unfinished:  "Let the restore at the source end, or promote the mirror there first",
+
+	NoSubject: "Only this cluster's registry counts, so run `holdfast schema import URL`. To keep another registry, turn the " +
+		"validation off: at the source, or here after a promotion with --allow-missing-schemas",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
 		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",
@@ -178,7 +183,11 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 	wanted := config.MirrorSettings(settings, t.Phase == standbyPhase)
 	for _, key := range config.MirroredKeys(t.Phase == standbyPhase) {
 		if wanted[key] != t.Settings[key] {
-			list = append(list, obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key]))
+			o := obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key])
+			if config.IsSchemaValidationKey(key) && t.Settings[key] == "" {
+				o.Text += "; it is not copied while `holdfast cluster upgrade` is due"
+			}
+			list = append(list, o)
 		}
 	}
 	unchecked := uncheckedOf(t.Losses)

@@ -96,6 +96,8 @@ type PromotionPlan struct {
 	Settings []mirrorcall.SettingsResult `json:"group_settings,omitzero"`
 	// Schemas is the result of the most recent schema copy, or nil if that is unknown.
 	Schemas *mirrorcall.Schemas `json:"schemas,omitzero"`
+	// NoSubjects lists the topics that validate schema ids, and are promoted although they lack their subjects.
+	NoSubjects []Obstacle `json:"no_subjects,omitzero"`
 	// Losses holds all stored loss ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored holds the source's topics that have no mirror. It is empty in a forced promotion, which does not
@@ -205,6 +207,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.isSourceResponding()
 		p.Settings, p.Schemas = uncopiedGroupSettings(p.scope.status), mirrorstatus.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
+		p.NoSubjects = l.missingSubjects(ctx, p.scope.topics)
 	case !p.scope.needsSource():
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
@@ -285,6 +288,11 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	if p.Obstacles, err = l.copySchemas(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
+	}
+	if missing := l.missingSubjects(ctx, p.scope.topics); r.AllowsMissingSchemas {
+		p.NoSubjects = missing
+	} else if p.Obstacles = missing; len(missing) > 0 {
+		return nil
 	}
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err

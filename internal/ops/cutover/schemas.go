@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/protocol/schema"
 )
 
 // copySchemas waits for a schema copy that begins now, after the records have been copied. It returns an obstacle
@@ -64,4 +67,23 @@ func gapsOf(s *mirrorcall.Schemas) (list []Obstacle) {
 // triggers a newer schema copy.
 func withoutSchemas(list []Obstacle) []Obstacle {
 	return slices.DeleteFunc(list, func(o Obstacle) bool { return mirrorcall.IsSchemaGap(o.Cause) })
+}
+
+// missingSubjects returns an obstacle for each topic that validates schema ids, and would refuse every id after its promotion.
+func (l Link) missingSubjects(ctx context.Context, topics []mirrorcall.Topic) (list []Obstacle) {
+	var err error
+	for _, t := range topics {
+		for _, rule := range config.SchemaValidation(t.Settings).Rules(t.Name) {
+			fits := false
+			if err == nil || schema.CodeOf(err) == schema.Forbidden { // A registry that is down delays a failover only once.
+				fits, err = schemacopy.Registry(l.Conn.CallSchemas).Fits(ctx, rule, schemacopy.AnyID)
+			}
+			if err != nil {
+				list = append(list, obstacle(NoSubject, t.Name, "it validates schema ids, and %s could not be looked up: %v", rule, err))
+			} else if !fits {
+				list = append(list, obstacle(NoSubject, t.Name, "it validates schema ids, and the registry here lacks %s", rule))
+			}
+		}
+	}
+	return list
 }

@@ -22,8 +22,8 @@ type fixedMessage struct{ protobuf.Message }
 func (fixedMessage) format() Format { return Protobuf }
 
 func (m fixedMessage) write(w *jsonout.Writer, f frame) string {
-	if hasNumber(f.payload) { // A Protobuf message never begins with a zero byte, so this is a schema id.
-		writeIndexed(w, f.payload[numberSize:], func(protobuf.Indexes) (protobuf.Message, error) { return m.Message, nil })
+	if inner, hasID, _ := frameOf(f.payload, nil); hasID { // A Protobuf message never begins with a zero byte, so this is a schema id.
+		writeIndexed(w, inner.payload, func(protobuf.Indexes) (protobuf.Message, error) { return m.Message, nil })
 	} else {
 		m.DecodeUnframed(w, f.payload)
 	}

@@ -91,10 +91,19 @@ func (d clientAdvice) fixForError(w drop.Writer, code kafka.ErrorCode) []string 
 	case kafka.ErrInvalidTimestamp:
 		return []string{"Correct the producer's clock, or the timestamps that the program sets"}
 	case kafka.ErrInvalidRecord:
-		return []string{"Correct the records: those of a compacted topic need a key"}
+		return []string{"Correct the records: those of a compacted topic need a key", serializerAdvice(w.Topic)}
 	default:
 		return nil
 	}
+}
+
+// serializerAdvice is conditional, because the evidence has only the error code, which is the same for all invalid records.
+func serializerAdvice(topic string) string {
+	if !plainName.MatchString(topic) {
+		topic = "TOPIC"
+	}
+	return "If the topic validates schema ids, use a serializer such as KafkaAvroSerializer with this cluster's registry. " +
+		"By default, the subject must be `" + topic + "-value` or `" + topic + "-key`"
 }
 
 // plainName matches the names that mean only themselves to a shell and to `holdfast acl grant`.

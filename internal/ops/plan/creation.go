@@ -77,6 +77,7 @@ func CreateTopics(ctx context.Context, conn *ops.Conn, q CreationRequest) (Creat
 	for _, topic := range q.Topics {
 		c.Topics = append(c.Topics, q.answerFor(topic, answers))
 	}
+	c.Schemas = q.schemaWarnings(ctx, conn, c.Topics)
 	if slices.ContainsFunc(c.Topics, func(t TopicCreation) bool { return t.Copies.Single }) {
 		brokers, _ := ops.ListBrokers(ctx, conn.Client) // The number only refines a warning.
 		c.Brokers = len(brokers)

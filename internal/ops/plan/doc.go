@@ -28,6 +28,7 @@
 //	kind.go              the kinds of loss, by which two plans are compared
 //	settings.go          a topic's settings before and after a change
 //	setting_warnings.go  the warnings about the values of settings
+//	schema_validation.go the warnings for a topic that begins to validate schema ids
 //	floor.go             the cluster's floor for replication
 //	compaction.go        requests for compaction, and for estimates of its effect
 //	records.go           counting records, and those that groups have not read

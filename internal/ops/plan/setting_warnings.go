@@ -20,6 +20,8 @@ type SettingWarnings struct {
 	// UnknownRacks holds the racks in leader.racks that no running broker has. The brokers accept such a name, because the
 	// rack's brokers may join later.
 	UnknownRacks []string
+	// Schemas holds the warnings about the validation of schema ids. Each begins with the name of its topic.
+	Schemas []string
 }
 
 // settingWarnings checks new values. `addedGroups` holds the names that are new in retention.groups.

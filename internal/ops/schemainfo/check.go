@@ -28,10 +28,10 @@ const (
 
 // Part says whether a schema id belongs to a record's key or its value. An id in a header counts for the part that
 // it describes.
-type Part string
+type Part = schema.Part
 
 // Key and Value are the two parts of a record that can have a schema id.
-const Key, Value Part = "key", "value"
+const Key, Value = schema.Key, schema.Value
 
 // Use describes one schema id found in the keys or the values of a topic.
 type Use struct {
@@ -52,12 +52,14 @@ type CheckResult struct {
 	Uses    []Use `json:"ids"`
 	// Unchecked has one message for each set of records that was not checked.
 	Unchecked []string `json:"unchecked"`
+
+	withoutID map[Part]int64 // withoutID counts the keys and values that are not null, and have no id.
 }
 
 // Check reads the partitions up to their current end offsets, and looks up every schema id found in the given parts
 // of their records.
 func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) CheckResult {
-	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}},
+	c := idCounter{CheckResult: CheckResult{Uses: []Use{}, Unchecked: []string{}, withoutID: map[Part]int64{}},
 		index: map[Part]map[schemalookup.ID]int{Key: {}, Value: {}}}
 	c.read(ctx, l, partitions, parts)
 	var registryErr error // After one registry failure, the remaining ids are not looked up.
@@ -160,6 +162,9 @@ func (c *idCounter) count(u Use, r decode.Record) {
 		data, header = r.Key, r.KeyID
 	}
 	id, err := decode.IDOf(data, header)
+	if data != nil && id == (schemalookup.ID{}) {
+		c.withoutID[u.Part]++
+	}
 	index := c.index[u.Part]
 	switch i, isKnown := index[id]; {
 	case err != nil:

@@ -33,6 +33,8 @@ type AppendRequest struct {
 	// Earlier describes the producer's earlier batches on the connection. Connection is needed if it says NotLookedUp.
 	Earlier    producer.Earlier
 	Connection Connection
+	// Validator is set if the batch needs registered schema ids.
+	Validator SchemaValidator
 	// StoreDeadline is until when a retry may wait for the download of the evicted batch that it is compared with.
 	StoreDeadline time.Time
 
@@ -54,6 +56,13 @@ type Connection interface {
 	LookUpEarlier(to *Partition, next producer.Origin) producer.Earlier
 }
 
+// SchemaValidator validates the schema ids of a client's batch.
+type SchemaValidator interface {
+	// ValidateSchemaIDs returns nil if a well-formed batch has the ids that the partition's topic demands. It may wait for the
+	// schema registry. The partition's lock is not held.
+	ValidateSchemaIDs(to *Partition, batch []byte) *record.Rejection
+}
+
 // Wait is what an acknowledgement stands for.
 type Wait uint8
 
@@ -70,6 +79,8 @@ type AppendResult struct {
 	Code kafka.ErrorCode
 	// IsHeldBack is true if the batch is refused only because of an earlier batch of its connection.
 	IsHeldBack bool
+	// IsAboutRecords is true if the batch is refused for its bytes or its schema ids, and not for the state of the partition.
+	IsAboutRecords bool
 	// Waiting: the waiter was registered; ask Outcome when it completes.
 	Waiting bool
 	// Message and Records explain a refusal (KIP-467).
@@ -91,7 +102,8 @@ type Receipt struct {
 }
 
 // Append validates one batch, and does what producer.Decide says: it writes the batch to the log and hands it to the next
-// flush round, acknowledges it as a retry, or refuses it. It waits for the disk or the object store only to compare a retry.
+// flush round, acknowledges it as a retry, or refuses it. It waits for the disk or the object store only to compare a retry,
+// and for the schema registry only through r.Validator.
 func (p *Partition) Append(r AppendRequest) AppendResult {
 	p.count(r.Asked)
 	p.flow.appends.Add(1)
@@ -101,6 +113,7 @@ func (p *Partition) Append(r AppendRequest) AppendResult {
 	c, at := p.config.Load(), p.clock.Now()
 	rules := validationRules(c, &r, p.outward.rulesTime(at))
 	b := producer.Batch{Records: r.Records, Owner: r.Owner, Claim: r.Claim, Internal: r.Internal, Earlier: r.Earlier}
+	b.SchemaIDs.IsUnchecked = r.Validator != nil
 	sums := p.validate(&b, c, rules)
 	for {
 		var a after
@@ -121,6 +134,10 @@ func (p *Partition) Append(r AppendRequest) AppendResult {
 		case producer.LookUpUnanswered:
 			p.release(&a)
 			b.Earlier = r.Connection.LookUpEarlier(p, producer.OriginOf(b.Header))
+			continue
+		case producer.ValidateSchemaIDs:
+			p.release(&a)
+			b.SchemaIDs = producer.SchemaIDs{Rejection: r.Validator.ValidateSchemaIDs(p, r.Records)}
 			continue
 		case producer.Append:
 			result = p.acceptLocked(&r, &b, sums, p.outward.appendTime(at))
@@ -270,8 +287,8 @@ func (p *Partition) refuseLocked(b *producer.Batch, d *producer.Decision) Append
 		term.MarkOvertaken(table, b.Header.ProducerID)
 	}
 	result := AppendResult{Code: d.Code, Message: d.Message, IsHeldBack: d.IsHeldBack}
-	if b.Invalid != nil && !d.IsHeldBack {
-		result.Records = b.Invalid.Records
+	if d.Rejection != nil {
+		result.Records, result.IsAboutRecords = d.Rejection.Records, true
 	}
 	if d.Code == kafka.ErrUnknownProducerID {
 		result.LogStart = p.logStart()

@@ -26,6 +26,8 @@ package api
 //   - A transactional batch in a request without a transactional id is refused with
 //     TRANSACTIONAL_ID_AUTHORIZATION_FAILED, if its client may write to the topic. Other batches of
 //     the request are not refused with it.
+//   - A topic can refuse records without a registered schema id. If the registry does not answer, the
+//     response is NOT_ENOUGH_REPLICAS (package schemaids).
 //   - A transactional batch waits for every in-sync replica, whatever its acks.
 //   - A retry of a transactional batch counts only while that batch's transaction is open.
 

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/schemaids"
 	"holdfast/internal/storage/producer"
 )
 
@@ -31,7 +32,7 @@ func (p *producing) produceBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 	out.ErrorCode = int16(code)
 	if code == kafka.ErrNone {
 		res := part.Append(request)
-		if res.Code != kafka.ErrNotEnoughReplicas {
+		if !isUnwritable(&res) {
 			p.request.Conn.impatient.Delete(part)
 		} else if acks != 0 && !originOf(in.Records).IsSet() {
 			res = p.retryUntilWritable(part, request, res)
@@ -62,7 +63,8 @@ func (p *producing) prepareBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 		p.complain(t, claim != nil, code, "")
 		return nil, partition.AppendRequest{}, code
 	}
-	rule := acksPolicy(part.Config().AcksPolicy, acks)
+	settings := part.Config()
+	rule := acksPolicy(settings.AcksPolicy, acks)
 	if rule.refuse {
 		p.a.complain(&p.request, kafka.ErrInvalidRequiredAcks, part.Topic(), "acks.policy=reject allows only acks=all")
 		return nil, partition.AppendRequest{}, kafka.ErrInvalidRequiredAcks
@@ -78,8 +80,20 @@ func (p *producing) prepareBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 	if order := &p.request.Conn.inOrder; order.some.Load() {
 		earlier.Refused = order.check(p.placeOf(t, in.Partition), originOf(in.Records))
 	}
+	var validator partition.SchemaValidator
+	if settings.SchemaValidation.IsOn() {
+		validator = p
+	}
 	return part, partition.AppendRequest{Records: in.Records, Owner: p.owner, Claim: claim, Earlier: earlier, Connection: p,
-		StoreDeadline: p.patienceEnd(), Asked: acks, Wait: rule.wait, Waiter: p.waiter, CallerFlushes: p.flushesOnce}, kafka.ErrNone
+		Validator: validator, StoreDeadline: p.patienceEnd(), Asked: acks, Wait: rule.wait, Waiter: p.waiter,
+		CallerFlushes: p.flushesOnce}, kafka.ErrNone
+}
+
+// ValidateSchemaIDs implements partition.SchemaValidator. The request's timeout does not shorten the wait, because it means nothing
+// with acks=0, where a refusal loses the batch.
+func (p *producing) ValidateSchemaIDs(to *partition.Partition, batch []byte) *record.Rejection {
+	rules := to.Config().SchemaValidation.Rules(to.Name().Plain)
+	return p.a.o.Schemas.IDs.Validate(batch, rules, p.request.Received.Add(schemaids.Wait))
 }
 
 // LookUpEarlier implements partition.Connection. It looks for unanswered batches first, because a batch whose log is gone is
@@ -129,6 +143,12 @@ const (
 	patienceMax  = 32 << 20 // bytes of batches that wait so: their memory is missed by others
 )
 
+// isUnwritable reports whether a batch was refused for a lack of in-sync replicas or disk space. A batch that gets the same code
+// because of the schema registry has waited already.
+func isUnwritable(r *partition.AppendResult) bool {
+	return r.Code == kafka.ErrNotEnoughReplicas && !r.IsAboutRecords
+}
+
 // retryUntilWritable repeats an append without a producer id that was refused with NOT_ENOUGH_REPLICAS, until patienceEnd.
 // After a wait in vain, the connection's batches for the partition are refused at once, until one gets another result.
 func (p *producing) retryUntilWritable(to *partition.Partition, r partition.AppendRequest,
@@ -151,7 +171,7 @@ func (p *producing) retryUntilWritable(to *partition.Partition, r partition.Appe
 			continue
 		}
 		record.SetBase(r.Records, 0, kafka.NoLeaderEpoch) // as the client sent it
-		if result = to.Append(r); result.Code != kafka.ErrNotEnoughReplicas {
+		if result = to.Append(r); !isUnwritable(&result) {
 			return result
 		}
 	}

@@ -21,6 +21,7 @@
 //	request.go      parameters, bodies and authorization
 //	imports.go      the permission to read the versions that a readable schema references
 //	ids.go          /schemas
+//	fits.go         whether an id may be written to a topic that validates schema ids
 //	format.go       the parameter `format`
 //	subjects.go     reading and deleting under /subjects
 //	draft.go        the schema in a request body

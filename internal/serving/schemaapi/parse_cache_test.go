@@ -27,7 +27,7 @@ func withLargeImport(tb testing.TB) (s *Service, about func(subject string) *req
 	bodies := map[string]schemaBody{"rules": {Type: schema.Protobuf, Text: rules.String()}, "event": {Type: schema.Protobuf,
 		Text:       `syntax = "proto3"; import "rules.proto"; message Event { int32 a = 1 [(rules.rule).id = "a"]; }`,
 		References: []schema.Reference{{Name: "rules.proto", Subject: "rules", Version: 1}}}}
-	s, m, encoded := New(Options{Authorizer: onlyRight(Describe)}), schemastore.New(), map[string][]byte{}
+	s, m, encoded := New(t.Context(), Options{Authorizer: onlyRight(Describe)}), schemastore.New(), map[string][]byte{}
 	now := schemastore.Snapshot{State: schemastore.Empty()}
 	about = func(subject string) *request {
 		return &request{s: s, Call: schema.Call{Body: encoded[subject]}, Session: &schemastoresvc.Session{Snapshot: now},
@@ -109,7 +109,7 @@ func TestParseCache_StaysWithinItsLimit(t *testing.T) {
 
 func TestDraft_CountsValuesBeforeItDecodesThem(t *testing.T) {
 	body := []byte(`{"schema":"\"int\"","references":[` + strings.Repeat("{},", 2_000_000) + `{}]}`)
-	r := &request{s: New(Options{}), Call: schema.Call{Body: body}}
+	r := &request{s: New(t.Context(), Options{}), Call: schema.Call{Body: body}}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	_, err := r.draft(t.Context(), nil)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -55,6 +56,8 @@ var routes = []route{
 	{http.MethodPut, "mode/*", putMode},
 	{http.MethodDelete, "mode/*", deleteMode},
 	{http.MethodGet, schema.ExportRoute[1:], export},
+	{http.MethodGet, schemacopy.FitsRoute[1:], anyIDFits},
+	{http.MethodGet, schemacopy.FitsRoute[1:] + "/*", idFits},
 	{http.MethodPost, schema.MergeRoute[1:], merge},
 	{http.MethodDelete, schema.EraseRoute[1:] + "*", erase},
 }

@@ -11,11 +11,13 @@ import (
 
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/schemastoresvc"
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/audit"
+	"holdfast/internal/serving/schemaids"
 )
 
 const (
@@ -79,6 +81,9 @@ type Options struct {
 
 // Service is the schema registry API of one broker. It is safe for concurrent use.
 type Service struct {
+	// IDs validates the schema ids of produced batches against this registry.
+	IDs *schemaids.Validator
+
 	o      Options
 	cache  cache
 	held   *semaphore.Weighted
@@ -88,11 +93,13 @@ type Service struct {
 	cpuSlots, decodeSlots *semaphore.Weighted
 }
 
-// New creates a Service. It starts no goroutines.
-func New(o Options) *Service {
+// New creates a Service. The lookups of Service.IDs end with ctx.
+func New(ctx context.Context, o Options) *Service {
 	turns := min(cpuSlotsMax, max(1, runtime.GOMAXPROCS(0)/2))
-	return &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns)),
+	s := &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns)),
 		decodeSlots: semaphore.NewWeighted(cpuSlotsMax)}
+	s.IDs = schemaids.New(ctx, schemacopy.Registry(s.AsBroker).Fits, o.Clock)
+	return s
 }
 
 var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %d MiB on this broker: try again", heldBytesMax>>20)

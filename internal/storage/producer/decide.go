@@ -25,6 +25,7 @@ import (
 //	9   the producer epoch belongs to no other user                           skips it
 //	10  the producer is not fenced                                            skips it
 //	11  the batch has the producer's next sequence number                     skips it
+//	12  the records have the schema ids that the topic demands                skips it
 //
 // Guard 7 knows only the last five batches of the producer's current epoch, so any older retry counts as a new batch. A batch
 // without a producer id passes guards 1, 7 and 9 to 11. An internal batch has a producer id only if it is transactional, and
@@ -38,7 +39,7 @@ func Decide(p *Partition, b *Batch) Decision {
 		return holdBack(code)
 	}
 	if b.Invalid != nil { // Guard 2.
-		return refuse(b.Invalid.Code, b.Invalid.Message)
+		return reject(b.Invalid)
 	}
 	if code, message := p.checkPartition(b); code != kafka.ErrNone { // Guards 3 to 5.
 		return refuse(code, message)
@@ -50,6 +51,8 @@ func Decide(p *Partition, b *Batch) Decision {
 	}
 	original, code := p.checkSequence(b) // The code is for guard 10 or guard 11.
 	switch {
+	case p.Plants(mutantSchemaIDsFirst) && b.checkSchemaIDs().Action != Append:
+		return b.checkSchemaIDs()
 	case original.Exists: // Guard 7.
 		return p.decideRetry(b, original)
 	case p.IsClosed: // Guard 8. A client whose retry was refused here would write the records again in the other cluster.
@@ -59,17 +62,20 @@ func Decide(p *Partition, b *Batch) Decision {
 	case code == kafka.ErrInvalidProducerEpoch, code == kafka.ErrInvalidTxnState: // Guard 10.
 		return refuse(code, "")
 	case code != kafka.ErrNone: // Guard 11.
-		return p.decideOutOfOrder(b)
+		if d := p.decideOutOfOrder(b); d.Action != Append {
+			return d
+		}
 	}
-	return Decision{Action: Append}
+	return b.checkSchemaIDs() // Guard 12 is the last one, because it may wait for the schema registry.
 }
 
 // Decision is the result of Decide.
 type Decision struct {
 	Action Action
 	// Code and Message are the response to a refused batch.
-	Code    kafka.ErrorCode
-	Message string
+	Code      kafka.ErrorCode
+	Message   string
+	Rejection *record.Rejection // Rejection is set if guard 2 or guard 12 has refused the batch, and lists the records at fault.
 	// IsHeldBack is true if the batch is refused only because of an earlier batch of its connection.
 	IsHeldBack bool
 	// IsOvertaken is true if the batch proves that its producer's open transaction has ended at the coordinator. The caller
@@ -84,12 +90,13 @@ type Action uint8
 
 // The first three actions are final. The others ask for a fact.
 const (
-	Refuse           Action = iota // Respond with Code and Message.
-	Append                         // Append the batch.
-	AcknowledgeRetry               // Append nothing, and respond with the offsets of Original when they are committed.
-	CompareWithLog                 // Compare the batch with Original in the local log, and set Batch.Comparison.
-	CompareWithStore               // Compare the batch with Original in the object store, and set Batch.Comparison.
-	LookUpUnanswered               // Ask the batch's connection, and set Batch.Earlier.
+	Refuse            Action = iota // Respond with Code and Message.
+	Append                          // Append the batch.
+	AcknowledgeRetry                // Append nothing, and respond with the offsets of Original when they are committed.
+	CompareWithLog                  // Compare the batch with Original in the local log, and set Batch.Comparison.
+	CompareWithStore                // Compare the batch with Original in the object store, and set Batch.Comparison.
+	LookUpUnanswered                // Ask the batch's connection, and set Batch.Earlier.
+	ValidateSchemaIDs               // Validate the records, and set Batch.SchemaIDs.
 )
 
 // Partition holds the facts about the replica that has received a batch. If IsLeader is false, only the first four fields
@@ -142,6 +149,14 @@ type Batch struct {
 	Internal   *Internal
 	Earlier    Earlier
 	Comparison Comparison
+	SchemaIDs  SchemaIDs
+}
+
+// SchemaIDs says whether a batch has the schema ids that its topic demands. The zero value says that it has, or needs none.
+type SchemaIDs struct {
+	IsUnchecked bool
+	// Rejection has a retriable code if the schema registry has not answered.
+	Rejection *record.Rejection
 }
 
 // Internal holds the conditions of a batch that the broker itself writes, for example for a coordinator.
@@ -213,6 +228,10 @@ const closedMessage = "the topic is closed here by holdfast mirror move-back; wr
 
 func refuse(code kafka.ErrorCode, message string) Decision {
 	return Decision{Action: Refuse, Code: code, Message: message}
+}
+
+func reject(r *record.Rejection) Decision {
+	return Decision{Action: Refuse, Code: r.Code, Message: r.Message, Rejection: r}
 }
 
 func holdBack(code kafka.ErrorCode) Decision {
@@ -468,4 +487,15 @@ func (p *Partition) mayLackEarlierBatches(b *Batch) bool {
 	// new replica may have copied batch 3, which still has a record, and nothing of batches 4 to 9.
 	isAhead := h.ProducerEpoch > e.epoch || h.ProducerEpoch == e.epoch && isLater(h.BaseSequence, e.nextSequence())
 	return isAhead && t.forgotten == forgottenAll && e.txnFirst == kafka.NoOffset && e.newest.lastOffset+1 < p.CompactedEnd
+}
+
+// checkSchemaIDs applies guard 12.
+func (b *Batch) checkSchemaIDs() Decision {
+	switch {
+	case b.SchemaIDs.IsUnchecked:
+		return Decision{Action: ValidateSchemaIDs}
+	case b.SchemaIDs.Rejection != nil:
+		return reject(b.SchemaIDs.Rejection)
+	}
+	return Decision{Action: Append}
 }

@@ -56,6 +56,7 @@ func TestDecide_TheOrderOfTheGuards(t *testing.T) {
 	table.Own(stored, producer.OwnerOf("User:alice"))
 	for i, guard := range guards {
 		f := facts{producer.Partition{IsLeader: true, Table: table}, producer.Batch{Header: data(1, 0, 5, 1), WaitsForISR: true}}
+		f.b.SchemaIDs.IsUnchecked = true // No refused batch and no retry waits for the schema registry.
 		for _, later := range guards[i:] {
 			later.fail(&f)
 		}

@@ -80,6 +80,7 @@ const (
 	mutantEvictedIsDeleted
 	mutantNumbersSuffice
 	mutantTimestampsSuffice
+	mutantSchemaIDsFirst
 )
 
 // txnState is the leader's in-memory transaction state for one producer id.

@@ -5,6 +5,7 @@ package producer
 // sequence numbers and timestamps for other records, as KafkaJS does. Between the flights, up to two of these happen (four at
 // full size): records are deleted, evicted, compacted or declared lost, the producer state is stored, the broker restarts with
 // or without that state, or a replica copies the log and takes over. The original of a flight's first batch may be unreadable.
+// The topic may also begin to validate schema ids. One record then lacks its id, or has one that the registry does not answer for.
 //
 // The model visits every such history, with the real Decide, Table, Refusals and encodings. What must hold:
 //
@@ -12,6 +13,7 @@ package producer
 //	true retry   a retry is acknowledged if the original's records can be read, or if they were deleted or compacted, the
 //	             bytes are the same, and the feature level allows checksums
 //	in order     no batch is appended behind one of its flight that the producer will send again
+//	validated    no record is appended unless its schema id has passed
 
 import (
 	"fmt"
@@ -60,7 +62,11 @@ type retryWorld struct {
 	inFlight                       [retryInFlight]sentBatch
 	flying, values, epoch, nextSeq uint8
 	events                         uint8
+	// schemaCodes holds the result of validating each record's schema id.
+	schemaCodes [retryValues]kafka.ErrorCode
 }
+
+func (w *retryWorld) validates() bool { return w.schemaCodes != [retryValues]kafka.ErrorCode{} }
 
 // retryModel is the broker under test.
 type retryModel struct {
@@ -127,7 +133,14 @@ func (m retryModel) produce(w *retryWorld, b sentBatch, refusals *Refusals, isUn
 	p := Partition{IsLeader: true, Table: table, LogStart: kafka.Offset(w.logStart), LocalStart: kafka.Offset(w.localStart),
 		planted: m.planted}
 	facts := Batch{Header: h, Earlier: Earlier{Refused: refusals.Check(Place{}, OriginOf(h), 0)}}
+	facts.SchemaIDs.IsUnchecked = w.validates()
 	d := Decide(&p, &facts)
+	if d.Action == ValidateSchemaIDs {
+		if facts.SchemaIDs.IsUnchecked = false; w.schemaCodes[b.value] != kafka.ErrNone {
+			facts.SchemaIDs.Rejection = &record.Rejection{Code: w.schemaCodes[b.value]}
+		}
+		d = Decide(&p, &facts)
+	}
 	for d.Action == CompareWithLog || d.Action == CompareWithStore {
 		match := m.compare(w, b, uint8(d.Original.Base), d.Action == CompareWithStore, isUnreadable)
 		facts.Comparison = Comparison{Base: d.Original.Base, Match: match}
@@ -148,6 +161,9 @@ func (m retryModel) produce(w *retryWorld, b sentBatch, refusals *Refusals, isUn
 }
 
 func (m retryModel) judge(w *retryWorld, b sentBatch, d Decision, isUnreadable bool) string {
+	if d.Action == Append && w.schemaCodes[b.value] != kafka.ErrNone {
+		return "validated"
+	}
 	if d.Action == AcknowledgeRetry {
 		if original := w.log[d.Original.Base]; original.value != b.value || original.isLost {
 			return "no loss"
@@ -178,8 +194,10 @@ func (m retryModel) fly(w retryWorld, isUnreadable bool) (missed, heard retryWor
 			return w, w, found
 		case d.Action == Append && len(again) > 0:
 			return w, w, "in order"
+		case d.Code == kafka.ErrInvalidRecord: // The producer gives the batch up.
+			bumps = true
 		case d.Action == Refuse:
-			again, bumps = append(again, b), bumps || d.Code != kafka.ErrKafkaStorageError
+			again, bumps = append(again, b), bumps || !d.Code.Retriable()
 		}
 	}
 	heard = w
@@ -230,6 +248,10 @@ func (m retryModel) brokerSteps(w retryWorld, visit retryVisit) {
 	}
 	checkpoint := func(w *retryWorld) { w.window = string(m.stored(w).EncodeWindow()) }
 	happens(true, "checkpoint", checkpoint)
+	for _, code := range []kafka.ErrorCode{kafka.ErrInvalidRecord, kafka.ErrNotEnoughReplicas} {
+		happens(w.flying > 0 && !w.validates(), "validate schema ids", func(w *retryWorld) { w.schemaCodes[w.inFlight[0].value] = code })
+	}
+	happens(w.validates(), "all schema ids pass", func(w *retryWorld) { clear(w.schemaCodes[:]) })
 	isCompacted := slices.ContainsFunc(w.log[:], func(b loggedBatch) bool { return b.isCompacted })
 	for at := w.logStart; at < w.end; at++ {
 		// A segment is removed only after the window at its end is written. A topic is not both tiered and compacted.
@@ -304,6 +326,7 @@ func TestRetryModel_RefutesEveryMutant(t *testing.T) {
 		{"equal timestamps prove a retry", mutantTimestampsSuffice, "no loss"},
 		{"a batch that was declared lost counts as deleted", mutantLostIsDeleted, "no loss"},
 		{"a batch overtakes an unconfirmed retry", mutantOvertakesRefused, "in order"},
+		{"schema ids are validated before the test for duplicates", mutantSchemaIDsFirst, "true retry"},
 		{"windows have no checksums", mutantWindowWithoutChecksums, "true retry"},
 		{"compaction stores no checksums", mutantNoChecksumsFile, "true retry"},
 		{"a new replica gets no checksums of compacted batches", mutantCopiesWithoutChecksums, "true retry"},

@@ -92,11 +92,7 @@ func passThroughTopic(t *testing.T, addr string, records []record) {
 	cl := rig.NewClient(t, addr, kgo.ConsumeTopics("orders"))
 	rig.CreateTopics(t, cl, rig.Topic{Name: "orders", Partitions: 1, Replicas: 3})
 	for _, r := range records {
-		sent := &kgo.Record{Topic: "orders", Value: r.job.Payload}
-		if r.inHeader {
-			sent.Headers = []kgo.RecordHeader{{Key: "__value_schema_id", Value: r.job.Header}}
-		}
-		check(t, cl.ProduceSync(ctx, sent).FirstErr())
+		check(t, cl.ProduceSync(ctx, r.sentTo("orders")).FirstErr())
 	}
 	for i := 0; i < len(records); {
 		fetches := cl.PollFetches(ctx)

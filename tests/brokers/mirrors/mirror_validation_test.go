@@ -1,0 +1,37 @@
+package mirrors_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/cutover"
+	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/fixture"
+)
+
+// The source's three records are older than its validation, and have no ids.
+func TestMirrorSchemas_ValidationBeginsWithThePromotion(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s := fixture.NewSchemaSites(t, 1, "schemas", "none").Start()
+		s.MustAdmin(kadm.NewClient(s.Source.Admin).AlterTopicConfigs(t.Context(),
+			brokertest.SetConfigs("redpanda.value.schema.id.validation", "true"), "orders"))
+		s.Mirror("orders")
+		s.AwaitEnd("orders", 3)
+		if p := s.Plan(cutover.Promotion{}); len(p.Obstacles) != 1 || p.Obstacles[0].Cause != cutover.NoSubject {
+			t.Errorf("without the subject, the obstacles are %v", p.Obstacles)
+		}
+		for _, how := range []cutover.Promotion{{Force: true}, {AllowsMissingSchemas: true}} {
+			if p := s.Plan(how); len(p.Obstacles) != 0 || len(p.NoSubjects) != 1 {
+				t.Errorf("%+v: the obstacles are %v, and the warnings %v", how, p.Obstacles, p.NoSubjects)
+			}
+		}
+		s.TargetRegistry.Register("orders-value", fixture.OrderSchema(1))
+		s.WantPromoted(cutover.Promotion{})
+		if err := brokertest.ProduceOne(s.Target.Admin, "orders", "plain"); !errors.Is(err, kerr.InvalidRecord) {
+			t.Errorf("a record without an id gets %v", err)
+		}
+	})
+}
