@@ -320,12 +320,13 @@ func refusal(r *kgo.Record, err error) string {
 			"or is being restored. `%s` says which. Write to its source, or wait for the promotion or the restore",
 			display.Clean(r.Topic), shell.Holdfast("topic describe", display.Clean(r.Topic)))
 	}
+	const schemaHint = " A topic that validates schema ids needs --encode, with a schema of its own subject."
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
 		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +
-			"An empty key counts as none."
+			"An empty key counts as none." + schemaHint
 	}
 	if errors.Is(err, kerr.InvalidRecord) {
-		return err.Error() + " The fault may be in another record of its batch."
+		return err.Error() + " The fault may be in another record of its batch." + schemaHint
 	}
 	if f, ok := errors.AsType[*failure.Failure](connect.Explain(nil, err)); ok && f.Fix != "" {
 		return err.Error() + " " + f.Fix
