@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -66,5 +67,5 @@ func (c Change) schemaWarnings(ctx context.Context, conn *ops.Conn) []string {
 		return nil
 	}
 	return append(missingSubjects(ctx, conn, added), fmt.Sprintf("%s: one record without a valid schema id fails its whole batch. "+
-		"`holdfast schema check %s` counts such records among the stored ones", c.Topic, c.Topic))
+		"`%s` counts such records among the stored ones", c.Topic, shell.Holdfast("schema check", c.Topic)))
 }

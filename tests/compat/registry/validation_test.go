@@ -19,7 +19,7 @@ func TestTopicsValidateWhatSerializersWrite(t *testing.T) {
 	brokers := schemas.Brokers(t, 3)
 	records := writeAll(t, client{python, schemas.Python(t.Context(), t, "testdata/client.py").Args}, brokers)
 	for i, v := range variants() {
-		if v.isBuilt && !v.inHeader {
+		if v.shape == referring && v.isBuilt && !v.inHeader { // doWithFranz writes only these.
 			r := prepare(t, franz, v, i, brokers)
 			got := doWithFranz(t, []job{r.job})[0]
 			if got.Error != "" {
