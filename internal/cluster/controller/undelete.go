@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
@@ -85,8 +86,9 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	if err := c.check(d, t); err != nil {
 		return Reply{}, err
 	}
+	warning := d.floorWarningOf(t, t.Configs) + "; " + policy.RenameWarning(t.Configs, t.PlainName(), c.Name)
 	reply := Reply{Topics: []TopicResult{{Name: c.Name, ID: t.ID, Partitions: len(t.Partitions),
-		ReplicationFactor: t.Partitions[0].TargetReplicas, Configs: t.Configs, Warning: d.floorWarningOf(t, t.Configs)}}}
+		ReplicationFactor: t.Partitions[0].TargetReplicas, Configs: t.Configs, Warning: strings.Trim(warning, "; ")}}}
 	if c.ValidateOnly {
 		return reply, nil
 	}

@@ -131,6 +131,7 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	was := a.Before.Waiting()
 	a.Waiting = a.Before.waitingAfter(a.Configs)
 	a.SettingWarnings = settingWarnings(ctx, conn, values, a.Waiting.without(was))
+	a.Schemas = a.schemaWarnings(ctx, conn)
 	a.Limits = append(a.Before.Losses(a.Configs), was.shortenedTo(a.Waiting)...)
 	a.Idle, a.Sooner = a.Before.ineffectiveLimits(a.Configs), a.Before.shortenedDelays(a.Configs)
 	a.DeletesEvicted = a.Before.DeletesEvicted(a.Configs)
