@@ -34,9 +34,21 @@ type queue struct {
 
 func (q queue) args(args ...string) []string { return append(args, "-b", q.addr) }
 
+// run runs a command. A share consumer waits for records without a limit, so after two minutes the test fails with the
+// state of the group and the topic, and interrupts the command.
 func (q queue) run(args ...string) result {
 	q.t.Helper()
-	return hf(q.t, "", q.args(args...)...)
+	c, ended := newCall(""), make(chan int, 1)
+	go func() { ended <- c.run(q.t, q.args(args...)...) }()
+	select {
+	case code := <-ended:
+		return result{code, c.out.String(), c.err.String()}
+	case <-time.After(2 * time.Minute):
+	}
+	group, topic := hf(q.t, "", q.args("group", "describe", q.name)...), hf(q.t, "", q.args("topic", "describe", q.name)...)
+	c.interrupts <- os.Interrupt
+	q.t.Fatalf("%q has not ended: %s%s\n%+v\n%+v", args, c.out, c.err, group, topic)
+	return result{}
 }
 
 func (q queue) fill(records int) {
