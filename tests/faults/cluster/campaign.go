@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -32,10 +31,6 @@ type Campaign struct {
 	Machines func(testing.TB) Machines
 	// OldEnds: brokers are paused or cut off, see rig.Load.AllowOldEnds.
 	OldEnds bool
-	// AcksAllOnly leaves out the producer with acks=1.
-	AcksAllOnly bool
-	// MayRefuse lets the campaign go on after writes have failed.
-	MayRefuse bool
 	// AuditEvery is how many rounds go by between two complete reads; 0: one. What
 	// the writers and the tail readers saw is judged in every case.
 	AuditEvery int
@@ -148,8 +143,7 @@ func (e *era) run(tb testing.TB, number, rounds int) error {
 		}
 	}
 	e.ledger = rig.NewLedger()
-	writers := slices.DeleteFunc(Writers(), func(w rig.WriterSpec) bool { return e.AcksAllOnly && w.AcksOne })
-	e.load = rig.StartLoad(tb, e.cluster.Addr(), e.ledger, e.rng.Uint64(), writers)
+	e.load = rig.StartLoad(tb, e.cluster.Addr(), e.ledger, e.rng.Uint64(), Writers())
 	defer e.load.Stop()
 	if e.OldEnds {
 		e.load.AllowOldEnds()
@@ -236,7 +230,7 @@ func (e *era) judge(tb testing.TB) error {
 	if err != nil {
 		return fmt.Errorf("%w\n%s", err, e.cluster.Tails(3000))
 	}
-	if c := e.load.Complaints(); len(c) > 0 && !e.MayRefuse {
+	if c := e.load.Complaints(); len(c) > 0 {
 		return fmt.Errorf("%d writes refused for good, such as: %s", len(c), c[0])
 	}
 	return nil
