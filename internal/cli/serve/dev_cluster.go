@@ -27,6 +27,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/security/client"
 )
 
@@ -579,7 +580,8 @@ func (d *devCluster) welcome(e devEvent) error {
 	if e.Memory > 0 {
 		memory = fmt.Sprintf(" with %d MB of memory", e.Memory>>20)
 	}
-	fmt.Fprintf(a.Streams.Out, "Holdfast %s: %d brokers are ready after %d ms%s.\n\n", a.Version, n, e.TookMillis, memory)
+	fmt.Fprintf(a.Streams.Out, "Holdfast %s: %s ready after %d ms%s.\n\n",
+		a.Version, units.PluralAs(n, "broker is", "brokers are"), e.TookMillis, memory)
 	var grid [][]any
 	for _, b := range d.brokers {
 		grid = append(grid, []any{b.ID, b.PID, b.Listener, adminText(d.first, b.Admin), b.Dir})
