@@ -89,9 +89,10 @@ var promises = []promise{
 		},
 	},
 	{
-		name: "kafka-comparison", minutes: 8, loopback: true,
-		claim: "When all three brokers lose power, Holdfast loses no acknowledged write. Apache Kafka gets the same producers and " +
-			"power cuts. All producers use `acks=all`.",
+		name: "kafka-comparison", minutes: 14, loopback: true,
+		claim: "When all three brokers lose power, Holdfast loses no acknowledged write. Apache Kafka gets the same writes and " +
+			"power cuts. Before each cut, a producer with `acks=all` writes 50 records of 1 KiB a second for 50 s. " +
+			"Kafka's disks are synced after 35 s of that, as Linux does by default.",
 		parts: []part{
 			{suite: "powercut", tests: "TestPowerCutOfThreeOfHoldfast", rounds: 4,
 				show: sums("Holdfast: " + lostWrites + " in {rounds} power cuts")},
@@ -163,7 +164,7 @@ var promises = []promise{
 	},
 	{
 		name: "upgrade", minutes: 3,
-		claim: "During a rolling upgrade from 0.4.0 and its rollback, no write to a plain or tiered topic fails or is lost. " +
+		claim: "During a rolling upgrade from 0.5.0 and its rollback, no write to a plain or tiered topic fails or is lost. " +
 			"Committed offsets and a compacted topic stay correct.",
 		parts: []part{{suite: "production", tests: "TestUpgradeInProduction", rounds: 2,
 			show: sums(lostWrites + " in {rounds} restarts into the other version")}},

@@ -111,7 +111,7 @@ const SchemasRelease = "9338e7ac91b98e015617e10a5f1945b2eb308935"
 // TieringRelease is release 0.4.0, whose newest feature level is 28.
 const TieringRelease = "d3d4a66225a5e385ca2fe6943aa9a0b0b850eea1"
 
-// BeforeBrokerTLS is a version whose brokers encrypt only with the legacy channel.
+// BeforeBrokerTLS is release 0.5.0, whose newest feature level is 28. Its brokers encrypt only with the legacy channel.
 const BeforeBrokerTLS = "d6b04590524ad0267ef2658482547bc2d904de88"
 
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
