@@ -47,15 +47,14 @@ func provenFigure(proof, promise, label string) (string, error) {
 const (
 	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
 		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
-	lossConditions = "\nEach system has three brokers, with replication factor 3, and shares two cores with its client. " +
-		"All producers use `acks=all`. " +
-		"Power was cut to all brokers at once, equally often for each system. " +
-		"Without fsync, Kafka loses its most recent writes, so the share depends on the test."
-	rateConditions = " Rates are medians of rounds of at least 30 s, with a simulated cloud volume (125 MB/s, 3,000 IOPS) " +
-		"for each broker. Only Holdfast encrypts replication, and each Kafka broker has a heap of 1 GB."
-	coldKafka = " Kafka's speed had not levelled off, so a longer warm-up might raise it."
-	bestRound = " Kafka's rates are therefore those of its best round."
-	failover  = "\n\nWhen a Holdfast leader is killed, writes pause for KILLED (median); when it freezes, for FROZEN.\n"
+	lossConditions = "\nEach system has three brokers, which share two cores with a client that uses `acks=all`. " +
+		"All three lost power after every 50 s of writes. " +
+		"Kafka loses what Linux has not yet written back, so its share depends on that interval."
+	rateConditions = " The rates are from simulated cloud volumes of 125 MB/s, and only Holdfast encrypts replication."
+	coldKafka      = " Kafka was still getting faster when its warm-up ended."
+	methods        = " See the methods for [losses](docs/reference/proof.md) and [rates](docs/reference/performance.md#method)."
+	failover       = "\n\nWhen a Holdfast leader is killed, a Go producer pauses for KILLED (median); when it freezes, for FROZEN. " +
+		"[Other clients take longer](docs/guide/failover.md).\n"
 )
 
 // besideKafka returns the rows of the benchmark tables in `page` as load, figure, and the medians of the README's
@@ -92,8 +91,8 @@ func benchmarkRows(page string) string {
 		case "MB/s":
 			rates += fmt.Sprintf("| MB/s in %s | %s |\n", load, values)
 		case "memory, MB":
-			batches, _, _ := strings.Cut(load, " to ")
-			memory = cmp.Or(memory, fmt.Sprintf("| MB of memory in all brokers, with %s | %s |\n", batches, values))
+			memory = cmp.Or(memory, fmt.Sprintf("| MB of memory in all brokers (Kafka's start script sets a heap of 1 GB each) | %s |\n",
+				values))
 		}
 	}
 	return rates + memory
@@ -109,10 +108,7 @@ func readmeFigures(performance, proof string) (string, error) {
 	if strings.Contains(performance, "Kafka had not levelled off") {
 		text += coldKafka
 	}
-	if strings.Contains(performance, "so its best round counts") {
-		text += bestRound
-	}
-	text += failover
+	text += methods + failover
 	for _, f := range provenFigures {
 		figure, err := provenFigure(proof, f.promise, f.label)
 		if err != nil {

@@ -25,7 +25,8 @@ func TestReadme_TakesKafkasColumn(t *testing.T) {
 		"|---|---|--:|--:|--:|--:|\n| a to b | MB/s | 1 (0–2) | 2 | 3 | 4 |\n|  | memory, MB | 5 | 6 | 7 | 8 |\n" +
 		"| c | MB/s | 9 | 8 | 7 | - |\n|  | memory, MB | 1 | 1 | 1 | 1 |\n\n" +
 		"| load | figure | Holdfast | limit broker (fsync) |\n|---|---|--:|--:|\n| d | MB/s | 9 | 10 |\n"
-	const want = "| MB/s in a to b | 1 | 3 | 4 |\n| MB/s in c | 9 | 7 | - |\n| MB of memory in all brokers, with a | 5 | 7 | 8 |\n"
+	const want = "| MB/s in a to b | 1 | 3 | 4 |\n| MB/s in c | 9 | 7 | - |\n" +
+		"| MB of memory in all brokers (Kafka's start script sets a heap of 1 GB each) | 5 | 7 | 8 |\n"
 	if got := benchmarkRows(page); got != want {
 		t.Error(got)
 	}
