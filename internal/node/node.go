@@ -159,6 +159,7 @@ type Node struct {
 	proof     *secretCheck
 	stopWait  stopWait
 	states    *stateLog
+	dead      api.DeadBrokers
 
 	transactions *txnsvc.Coordinator
 	accepted     atomic.Uint64 // connections

@@ -305,12 +305,21 @@ func (n *Node) build(background context.Context) {
 		n.mover.Changed(delta)
 		n.schemas.registrar.Changed(image)
 		n.runs.metadataChanged(delta)
-		n.states.metadataChanged(delta)
+		n.noteRecentChange(delta)
 		if delta.Security() && n.built.Load() {
 			n.api.UsersChanged(image)
 		}
 	})
 	n.group.Go(func() { n.watchEnd(background) })
+}
+
+// noteRecentChange passes on a change of the metadata, unless it precedes this broker's registration. A start replays
+// such entries, which may be of any age.
+func (n *Node) noteRecentChange(delta meta.Delta) {
+	if epoch := n.life.Epoch(); epoch >= 0 && delta.To().Offset() > kafka.Offset(epoch) {
+		n.states.metadataChanged(delta)
+		n.dead.Changed(delta, n.o.Env.Clock.Now())
+	}
 }
 
 func (n *Node) reconciled() {
@@ -431,7 +440,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
 		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts, NewEvictedConsumer: n.tierReader.NewConsumer,
-		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory})
+		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory, DeadBrokers: &n.dead})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

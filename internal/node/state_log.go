@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/statelog"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/protocol/kafka"
 )
 
 // stateLogPause is the time over which changes of partitions that follow each other are summed.
@@ -29,9 +28,6 @@ type stateLog struct {
 }
 
 func (s *stateLog) metadataChanged(delta meta.Delta) {
-	if epoch := s.n.life.Epoch(); epoch < 0 || delta.To().Offset() <= kafka.Offset(epoch) {
-		return // A start replays the entries from before its registration.
-	}
 	self := s.n.dir.Identity().NodeID
 	shrinks, expansions := statelog.CountISRChanges(delta, self)
 	s.shrinks.Add(shrinks)

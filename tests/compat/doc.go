@@ -30,6 +30,7 @@
 // TestClientsRunThroughFailovers measures the pauses in docs/reference/client-pauses.md, on the cluster of tests/harness/production.
 // HOLDFAST_FAILOVER_KAFKA=1 runs it against Apache Kafka. HOLDFAST_FAILOVER_CLIENTS (such as java,aiokafka-remedy) and
 // HOLDFAST_FAILOVER_FAULTS (leader,coordinator,restart,balance) choose a part, and HOLDFAST_RIG_ROUNDS repeats it.
+// TestLibrdkafkaSurvivesCoordinatorKills runs its program for librdkafka through 40 kills of the group coordinator, or four in a small run.
 //
 // TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
 //

@@ -57,13 +57,11 @@ func installFailoverApps(t *testing.T) []*failoverApp {
 	java, golang := clientCalled("Apache Kafka Java client"), goClient("Go clients", "failover", false)
 	java.build = []string{"javac", "-cp", "libs/*", "-d", "classes", "Failover.java"}
 	java.run = slices.Concat(java.run[:len(java.run)-1], []string{"Failover"})
-	confluent := running(clientCalled("confluent-kafka (Python)"), "venv/bin/python", "failover.py")
 	node := running(clientCalled("kafkajs"), "node", "failover.js")
 	aiokafka := running(clientCalled("aiokafka"), "venv/bin/python", "failover.py")
 	apps := []*failoverApp{
 		{name: "java", client: java},
-		{name: "librdkafka", client: confluent, mayStall: []string{"copier"}},
-		{name: "librdkafka-remedy", client: confluent, remedy: true},
+		{name: "librdkafka", client: librdkafkaFailover()},
 		{name: "franz-go", client: running(golang, "./bin-failover", "franz-go")},
 		{name: "franz-go-remedy", client: running(golang, "./bin-failover", "franz-go"), remedy: true},
 		{name: "sarama", client: running(golang, "./bin-failover", "sarama")},
@@ -73,7 +71,11 @@ func installFailoverApps(t *testing.T) []*failoverApp {
 		{name: "aiokafka-remedy", client: aiokafka, remedy: true},
 	}
 	if only := os.Getenv("HOLDFAST_FAILOVER_CLIENTS"); only != "" {
-		apps = slices.DeleteFunc(apps, func(a *failoverApp) bool { return !slices.Contains(strings.Split(only, ","), a.name) })
+		names := strings.Split(only, ",")
+		apps = slices.DeleteFunc(apps, func(a *failoverApp) bool { return !slices.Contains(names, a.name) })
+		if len(apps) != len(names) {
+			t.Fatalf("HOLDFAST_FAILOVER_CLIENTS=%s has an unknown or repeated name: see installFailoverApps", only)
+		}
 	} else if !rig.Full() { // Each stall takes minutes, so a small run has a client only with its remedy.
 		all := slices.Clone(apps)
 		apps = slices.DeleteFunc(apps, func(a *failoverApp) bool {
@@ -81,13 +83,23 @@ func installFailoverApps(t *testing.T) []*failoverApp {
 		})
 	}
 	for _, a := range apps {
-		a.t, a.roles = t, map[string]*roleHistory{}
-		a.command = rig.Command{Dir: install(t, a.client).dir, Path: a.client.run[0], Args: a.client.run[1:]}
-		for _, role := range failoverRoles {
-			a.roles[role] = &roleHistory{longest: map[string]time.Duration{}}
-		}
+		a.install(t)
 	}
 	return apps
+}
+
+func librdkafkaFailover() client {
+	c := clientCalled("confluent-kafka (Python)")
+	c.run = []string{"venv/bin/python", "failover.py"}
+	return c
+}
+
+func (a *failoverApp) install(t *testing.T) {
+	a.t, a.roles = t, map[string]*roleHistory{}
+	a.command = rig.Command{Dir: install(t, a.client).dir, Path: a.client.run[0], Args: a.client.run[1:]}
+	for _, role := range failoverRoles {
+		a.roles[role] = &roleHistory{longest: map[string]time.Duration{}}
+	}
 }
 
 func (a *failoverApp) topic(role string) string { return "app-" + a.name + "-" + role }

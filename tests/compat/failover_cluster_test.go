@@ -21,12 +21,12 @@ import (
 	"holdfast/tests/harness/sites"
 )
 
-// failoverCluster has four brokers of Holdfast or Kafka. The fourth gets the clients' partitions only in a balance.
+// failoverCluster has three or four brokers of Holdfast or Kafka. A fourth gets the clients' partitions only in a balance.
 type failoverCluster struct {
 	*cluster.Cluster
 	t        *testing.T
 	admin    *kadm.Client
-	operator *production.User // It is nil with Kafka.
+	operator *production.User // It is nil on loopback, where Kafka runs.
 	env      []string         // It tells the client programs how to connect.
 	topics   []string
 	victim   int32
@@ -39,7 +39,7 @@ func runFailoverCluster(t *testing.T, test func(*failoverCluster)) {
 	if os.Getenv("HOLDFAST_FAILOVER_KAFKA") == "1" {
 		k := cluster.New(t, cluster.Options{Brokers: 4, Dir: rig.TempDir(t),
 			Target: failoverKafka{sites.Kafka{Release: sites.Kafka44, JVM: sites.Small}}})
-		c := &failoverCluster{Cluster: k, t: t, admin: kadm.NewClient(rig.NewClient(t, k.Addr())), env: []string{"ADDR=" + k.Addr()}}
+		c := newLoopbackFailoverCluster(t, k)
 		for _, n := range c.Nodes {
 			c.must(n.Launch())
 		}
@@ -53,6 +53,10 @@ func runFailoverCluster(t *testing.T, test func(*failoverCluster)) {
 			test(&failoverCluster{Cluster: p.Cluster, t: t, admin: kadm.NewClient(p.Admin.NewClient()), operator: &p.Admin,
 				env: []string{"ADDR=" + p.Addr(), "CA=" + p.Authority(), "PASSWORD=" + p.App.Password}})
 		})
+}
+
+func newLoopbackFailoverCluster(t *testing.T, c *cluster.Cluster) *failoverCluster {
+	return &failoverCluster{Cluster: c, t: t, admin: kadm.NewClient(rig.NewClient(t, c.Addr())), env: []string{"ADDR=" + c.Addr()}}
 }
 
 // failoverKafka is Kafka with its default timeouts, three controllers, and fetching from followers.
@@ -117,11 +121,18 @@ func (c *failoverCluster) reassign(plan func(kadm.PartitionDetail) []int32) {
 
 // place puts all partitions on the first three brokers, with the leaders that the fault needs.
 func (c *failoverCluster) place(f failoverFault) {
-	c.reassign(func(p kadm.PartitionDetail) []int32 {
-		first := c.victim - 1 + f.leaders[p.Partition]
+	c.placeAt(func(p kadm.PartitionDetail) int32 {
 		if kafka.IsInternalTopic(p.Topic) {
-			first = c.victim - 1 + f.coordinator
+			return f.coordinator
 		}
+		return f.leaders[p.Partition]
+	})
+}
+
+// placeAt puts all partitions on the first three brokers. `leader` counts from the victim, which is 0.
+func (c *failoverCluster) placeAt(leader func(kadm.PartitionDetail) int32) {
+	c.reassign(func(p kadm.PartitionDetail) []int32 {
+		first := c.victim - 1 + leader(p)
 		return []int32{first%3 + 1, (first+1)%3 + 1, (first+2)%3 + 1}
 	})
 }

@@ -48,14 +48,8 @@ var failoverFaults = []failoverFault{
 func TestClientsRunThroughFailovers(t *testing.T) {
 	apps := installFailoverApps(t)
 	runFailoverCluster(t, func(c *failoverCluster) {
-		began, dir, rounds := time.Now(), rig.TempDir(t), rig.Rounds(t, 1, 2)
-		c.createTopics(apps)
-		go writeFailoverSource(t.Context(), rig.NewClient(t, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner())))
-		for _, a := range apps {
-			a.configure(dir, c.env)
-			a.start()
-		}
-		requireProgress(t, apps)
+		began, rounds := time.Now(), rig.Rounds(t, 1, 2)
+		c.startApps(apps)
 		only := os.Getenv("HOLDFAST_FAILOVER_FAULTS")
 		for round := range rounds {
 			c.victim = int32((round+1)%3 + 1) // Broker 2 goes first, because it is in the consumers' rack.
@@ -67,19 +61,36 @@ func TestClientsRunThroughFailovers(t *testing.T) {
 			}
 		}
 		result := rig.Result{What: "clients produce, consume and copy through kills, restarts and balances", Rounds: rounds}
-		for _, a := range apps {
-			a.process.Kill()
-			a.readLog()
-		}
-		for _, a := range apps {
-			a.audit(c.Addr(), &result)
-			for _, role := range failoverRoles {
-				t.Logf("longest pauses of the %s of %s: %v", role, a.name, a.roles[role].longest)
-			}
-		}
-		result.Seconds = time.Since(began).Seconds()
-		rig.Record(t, result)
+		c.auditApps(apps, began, result)
 	})
+}
+
+// startApps creates the topics, starts the source and the programs, and waits for their first progress.
+func (c *failoverCluster) startApps(apps []*failoverApp) {
+	t, dir := c.t, rig.TempDir(c.t)
+	c.createTopics(apps)
+	go writeFailoverSource(t.Context(), rig.NewClient(t, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner())))
+	for _, a := range apps {
+		a.configure(dir, c.env)
+		a.start()
+	}
+	requireProgress(t, apps)
+}
+
+// auditApps stops the programs, checks their records, and records the result.
+func (c *failoverCluster) auditApps(apps []*failoverApp, began time.Time, result rig.Result) {
+	for _, a := range apps {
+		a.process.Kill()
+		a.readLog()
+	}
+	for _, a := range apps {
+		a.audit(c.Addr(), &result)
+		for _, role := range failoverRoles {
+			c.t.Logf("longest pauses of the %s of %s: %v", role, a.name, a.roles[role].longest)
+		}
+	}
+	result.Seconds = time.Since(began).Seconds()
+	rig.Record(c.t, result)
 }
 
 // writeFailoverSource writes 0, 1, 2 and so on to each partition. The rig's client retries within milliseconds, so

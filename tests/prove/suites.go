@@ -75,8 +75,8 @@ const guideShareTests = "^(TestGuideWorkersDoTheirJobs|TestQueueOutlastsOutage)$
 // dropEvidenceTests matches the tests of package compat about detecting records that producers drop.
 const dropEvidenceTests = "^TestSigns"
 
-// clientFailoverTest matches the test of package compat that measures the clients' pauses.
-const clientFailoverTest = "^TestClientsRunThroughFailovers$"
+// clientFailoverTest matches the tests of package compat that measure the clients' pauses.
+const clientFailoverTest = "^(TestClientsRunThroughFailovers|TestLibrdkafkaSurvivesCoordinatorKills)$"
 
 // healthyTest matches the test of package compat in which healthy applications must raise no alarm.
 const healthyTest = "^TestHealthyApplications$"

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	healthfinding "holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
@@ -98,10 +99,32 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 	w.note("operator: %s may stop, and is killed", b.Host)
 	b.Kill(dice.Uint64())
 	w.demandService(fmt.Sprintf("can-stop lets %s stop", b.Host))
+	w.checkDeadBrokerListing()
 	w.tried("may stop")
 	w.meet("can-stop")
 	if w.calmFor() > 0 {
 		w.main.startMissing()
+	}
+}
+
+// checkDeadBrokerListing checks the Metadata for librdkafka, which still lists a dead broker: no offline replica may be
+// a leader or the controller.
+func (w *world) checkDeadBrokerListing() {
+	c := w.main.client(kgo.SoftwareNameAndVersion("librdkafka", "2.16.1"))
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	m, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, c)
+	if err != nil {
+		w.note("librdkafka gets no metadata: %v", err) // It may have asked a broker that a fault has cut off.
+		return
+	}
+	for _, topic := range m.Topics {
+		for _, p := range topic.Partitions {
+			if slices.Contains(p.OfflineReplicas, p.Leader) || slices.Contains(p.OfflineReplicas, m.ControllerID) {
+				w.fail("librdkafka is shown leader %d and controller %d, but %v are offline", p.Leader, m.ControllerID, p.OfflineReplicas)
+			}
+		}
 	}
 }
 

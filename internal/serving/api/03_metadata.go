@@ -16,6 +16,7 @@ package api
 //   - The answer to a client that has a topic created waits for it, and has it.
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
+//   - librdkafka is shown a dead broker for two seconds after it was fenced, but not as a leader (metadata_dead.go).
 //   - A client that leaves a large answer unread loses its connection when others need the memory (metadata_shared.go).
 
 import (
@@ -152,7 +153,7 @@ func (a *API) describeBrokers(c *Conn, q *wire.MetadataRequest, version int16, i
 	out.ClusterID = &id
 	out.ControllerID = int32(a.controllerFor(c, image))
 	for _, b := range image.Hosts() {
-		if e, ok := b.Endpoint(c.Listener); ok && !b.Fenced {
+		if e, ok := b.Endpoint(c.Listener); ok && a.listsBroker(c, b) {
 			out.Brokers = append(out.Brokers, wire.MetadataResponseBroker{NodeID: int32(b.ID), Host: e.Host, Port: e.Port, Rack: rack(b)})
 		}
 	}

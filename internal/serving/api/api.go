@@ -249,6 +249,8 @@ type Options struct {
 	Pushes Pushes
 	// NewEvictedConsumer returns the state with which a connection reads evicted records until `gone` is closed. It may be nil.
 	NewEvictedConsumer func(gone <-chan struct{}) partition.EvictedConsumer
+	// DeadBrokers knows which fenced brokers Metadata still lists. It may be nil.
+	DeadBrokers *DeadBrokers
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *groupsvc.Coordinator

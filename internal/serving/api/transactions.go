@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -49,7 +48,7 @@ func whyRefused(id string, code kafka.ErrorCode, maxTimeout time.Duration) strin
 // the few that it takes for final. It shows the message as well.
 func (a *API) refuseTransaction(r *Request) kafka.ErrorCode {
 	a.complain(r, kafka.ErrUnsupportedVersion, "", noTransactions)
-	if s := r.Conn.Software.Load(); s == nil || strings.Contains(s.Name+s.Version, "rdkafka") {
+	if s := r.Conn.Software.Load(); s == nil || s.isLibrdkafka() {
 		return kafka.ErrTransactionalIDAuthorizationFailed
 	}
 	return kafka.ErrUnsupportedVersion

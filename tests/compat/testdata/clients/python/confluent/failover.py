@@ -13,7 +13,6 @@ COMMON: Config = {"bootstrap.servers": os.environ["ADDR"]}
 if "CA" in os.environ:
     COMMON |= {"security.protocol": "SASL_SSL", "ssl.ca.location": os.environ["CA"], "sasl.mechanism": "SCRAM-SHA-512",
                "sasl.username": "app", "sasl.password": os.environ["PASSWORD"]}
-REMEDY: Config = {"connections.max.idle.ms": 10000} if "REMEDY" in os.environ else {}
 
 
 def now() -> int:
@@ -59,7 +58,7 @@ def consume(name: str) -> None:
 
 
 def copy(name: str) -> None:
-    producer = Producer(COMMON | REMEDY | {"transactional.id": name})
+    producer = Producer(COMMON | {"transactional.id": name})
     producer.init_transactions()
     with closing(subscribe(name, {"enable.auto.commit": False})) as consumer:
         while True:
