@@ -16,13 +16,19 @@ import (
 // full its first batch waits, and what is behind it too: all are stored in order when there
 // is room soon. Where there is none the client hears it, once late and then at once.
 func TestProduce_WaitsForAMoment(t *testing.T) {
+	for _, timestampType := range []string{"CreateTime", "LogAppendTime"} {
+		t.Run(timestampType, func(t *testing.T) { waitsForAMoment(t, timestampType) })
+	}
+}
+
+func waitsForAMoment(t *testing.T, timestampType string) {
 	bubble(t, func(t *testing.T) {
 		l := startLive(t)
 		defer l.stop()
 		c, other := l.dial(), l.dial()
 		defer c.c.Close()
 		defer other.c.Close()
-		c.createTopic("t", 1, "durability", "page-cache")
+		c.createTopic("t", 1, "durability", "page-cache", "message.timestamp.type", timestampType)
 		large := func() *kmsg.ProduceRequest { return produceTo(9, -1, "t", one(strings.Repeat("x", 900_000))) }
 		fill := func() {
 			free, total, err := l.ground.Disk.Space("/")

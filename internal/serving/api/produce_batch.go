@@ -31,7 +31,7 @@ func (p *producing) produceBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 	part, request, code := p.prepareBatch(acks, t, in, &wait)
 	out.ErrorCode = int16(code)
 	if code == kafka.ErrNone {
-		res := part.Append(request)
+		res := appendRepeatably(part, request)
 		if !isUnwritable(&res) {
 			p.request.Conn.impatient.Delete(part)
 		} else if acks != 0 && !originOf(in.Records).IsSet() {
@@ -149,6 +149,18 @@ func isUnwritable(r *partition.AppendResult) bool {
 	return r.Code == kafka.ErrNotEnoughReplicas && !r.IsAboutRecords
 }
 
+// appendRepeatably appends a batch. If the partition is unwritable, it restores the client's header, because Append stamps it
+// with an offset and an append time that a second validation would refuse.
+func appendRepeatably(to *partition.Partition, r partition.AppendRequest) partition.AppendResult {
+	var header [record.HeaderSize]byte
+	copy(header[:], r.Records)
+	result := to.Append(r)
+	if isUnwritable(&result) {
+		copy(r.Records, header[:])
+	}
+	return result
+}
+
 // retryUntilWritable repeats an append without a producer id that was refused with NOT_ENOUGH_REPLICAS, until patienceEnd.
 // After a wait in vain, the connection's batches for the partition are refused at once, until one gets another result.
 func (p *producing) retryUntilWritable(to *partition.Partition, r partition.AppendRequest,
@@ -170,8 +182,7 @@ func (p *producing) retryUntilWritable(to *partition.Partition, r partition.Appe
 		if to.Admits() == kafka.ErrNotEnoughReplicas {
 			continue
 		}
-		record.SetBase(r.Records, 0, kafka.NoLeaderEpoch) // as the client sent it
-		if result = to.Append(r); !isUnwritable(&result) {
+		if result = appendRepeatably(to, r); !isUnwritable(&result) {
 			return result
 		}
 	}
