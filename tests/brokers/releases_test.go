@@ -1,9 +1,16 @@
 package brokers_test
 
 import (
+	"errors"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cluster/meta"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/polling"
@@ -18,6 +25,7 @@ func TestRelease_Opens(t *testing.T) {
 	}{
 		{"0.4.0", 28},
 		{"0.5.0", 28},
+		{"0.6.0", 32},
 	} {
 		t.Run(release.version, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
@@ -26,6 +34,9 @@ func TestRelease_Opens(t *testing.T) {
 					t.Errorf("the feature level is %d, want %d", got, release.level)
 				}
 				checkSample(t, c)
+				if release.level >= int(meta.LevelSchemaChecks) {
+					checkTopicSettings(t, c)
+				}
 				continueSample(t, c)
 			})
 		})
@@ -61,6 +72,22 @@ func checkSample(t *testing.T, c fixture.ArchiveCluster) {
 	}
 	fixture.ShareClusterOf(c.TxnCluster).WantFigures("start 3, waiting 7, accepted 3")
 	fixture.Registry(c.Brokers[0]).Want("GET /subjects/amounts-value/versions/1/schema", "", `"long"`)
+}
+
+// checkTopicSettings checks that the sample's schema id validation and its removed setting are still in force.
+func checkTopicSettings(t *testing.T, c fixture.ArchiveCluster) {
+	withID := c.ReadAll("amounts", 0, 1)[0].Value
+	for value, want := range map[string]error{string(withID): nil, "no id": kerr.InvalidRecord} {
+		if err := c.Admin.ProduceSync(t.Context(), &kgo.Record{Topic: "amounts", Value: []byte(value)}).FirstErr(); !errors.Is(err, want) {
+			t.Errorf("the value %q got %v, want %v", value, err, want)
+		}
+	}
+	brokertest.WantValues(t, c.ReadAll("audit", 0, 3), brokertest.Numbers(0, 3))
+	described, err := kadm.NewClient(c.Admin).DescribeTopicConfigs(t.Context(), "audit")
+	isRemoved := func(c kadm.Config) bool { return c.Key == "holdfast.removed.retention.groups" }
+	if err != nil || !slices.ContainsFunc(described[0].Configs, isRemoved) {
+		t.Errorf("the removed retention.groups of audit is not in force (%v)", err)
+	}
 }
 
 // continueSample checks that transactions, writes and backups continue, and that the broker reports no damage.

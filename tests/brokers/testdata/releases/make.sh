@@ -80,6 +80,16 @@ await ' none .* 0-5 ' "$holdfast" topic describe events
 "$holdfast" topic alter events --set local.retention.ms=-1 --yes
 seq 6 8 | "$holdfast" produce events
 
+# The topic amounts demands schema ids.
+"$holdfast" topic create amounts -p 1 -c confluent.value.schema.validation=true
+echo 7 | "$holdfast" produce amounts --encode
+
+# Only a removed setting keeps the records of audit. A removal that is not confirmed stays in force.
+"$holdfast" topic create audit -p 1 -c retention.ms=1000 -c retention.groups=auditors
+seq 0 2 | "$holdfast" produce audit
+sleep 2
+"$holdfast" topic alter audit --delete retention.groups </dev/null
+
 # A clean shutdown writes all of the above to the segments.
 kill "$broker"
 wait "$broker"
