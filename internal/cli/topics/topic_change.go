@@ -136,7 +136,8 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 	if !o.dryRun {
 		if len(o.Del) > 0 && !o.yes && !a.Streams.InTTY && slices.ContainsFunc(altered, plan.TopicAlteration.MayDeleteExisting) {
 			settings.Unconfirmed = true
-			a.Talk("without --yes, a removed setting may keep its records for topic.delete.retention.ms; see `holdfast cluster health`")
+			a.Talk("Without --yes, the brokers may delay that deletion by topic.delete.retention.ms. " +
+				"`holdfast cluster health` then shows how to undo the change.")
 		}
 		if altered, err = settings.Apply(ctx); err != nil {
 			return err

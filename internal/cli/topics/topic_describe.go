@@ -316,8 +316,10 @@ func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
 			t.Durability = *c.Value
 		}
 		row := describedConfig{Key: c.Key, Value: c.Value, Source: strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))}
-		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key) ||
-			strings.HasPrefix(c.Key, policy.RemovedPrefix)
+		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key)
+		if strings.HasPrefix(c.Key, policy.RemovedPrefix) {
+			listed, row.Source = true, "removed"
+		}
 		if listed {
 			t.Configs = append(t.Configs, row)
 		}

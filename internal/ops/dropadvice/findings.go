@@ -91,7 +91,8 @@ func (d clientAdvice) fixForError(w drop.Writer, code kafka.ErrorCode) []string 
 	case kafka.ErrInvalidTimestamp:
 		return []string{"Correct the producer's clock, or the timestamps that the program sets"}
 	case kafka.ErrInvalidRecord:
-		return []string{"Correct the records: those of a compacted topic need a key", serializerAdvice(w.Topic)}
+		return []string{"Correct the records; the leader's log says what is wrong. If the topic is compacted, they need a key",
+			serializerAdvice(w.Topic)}
 	default:
 		return nil
 	}
