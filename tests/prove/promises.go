@@ -152,7 +152,7 @@ var promises = []promise{
 			"carry on after a killed leader, a killed coordinator, a rolling restart and a balance. They lose and skip no record, " +
 			"and their transactions copy each record once.",
 		parts: []part{{suite: "pauses", tests: "TestClientsRunThroughFailovers", rounds: 1,
-			env:  []string{"HOLDFAST_FAILOVER_CLIENTS=java,librdkafka-remedy,franz-go-remedy,sarama,kafkajs-remedy,aiokafka-remedy"},
+			env:  []string{"HOLDFAST_FAILOVER_CLIENTS=java,librdkafka,franz-go-remedy,sarama,kafkajs-remedy,aiokafka-remedy"},
 			show: sums(lostWrites + " in {rounds} round of the four events")}},
 	},
 	{

@@ -64,7 +64,7 @@ var noteLabels = map[string]string{
 // Page returns docs/reference/clients.md. The results that several runs have for a client are added up in one row.
 func Page(runs []Run) string {
 	byClient := map[string][]Summary{}
-	var origins, legend, rows, caveats, skips strings.Builder
+	var origins, legend, rows, caveats strings.Builder
 	for _, r := range runs {
 		for _, s := range r.Clients {
 			byClient[s.Client] = append(byClient[s.Client], s)
@@ -81,14 +81,15 @@ func Page(runs []Run) string {
 		fmt.Fprintf(&legend, "- **%s**: %s\n", c.name, c.checks)
 	}
 	rows.WriteString("\n|" + strings.Repeat("---|", 2+len(columns)) + "\n")
+	var inOrder []Summary
 	for _, client := range slices.SortedFunc(maps.Keys(byClient), compareUse) {
-		name, notes := client, noteList(byClient[client], false)
+		name, notes := client, noteList(byClient[client])
 		if notes != "" {
 			name += " †"
 		}
 		fmt.Fprintf(&rows, "| %s | %s |\n", name, strings.Join(cells(byClient[client]), " | "))
 		caveats.WriteString(notes)
-		skips.WriteString(noteList(byClient[client], true))
+		inOrder = append(inOrder, byClient[client]...)
 	}
 	return pageHead + rows.String() +
 		"\n## Caveats and differences\n\n" + caveats.String() +
@@ -96,7 +97,7 @@ func Page(runs []Run) string {
 		"\n## When the checks ran\n\n" + origins.String() +
 		"\nThe suite `programs` checks transactions, KIP-848 groups and the tools for both. This command repeats all checks:\n\n" +
 		"    go run ./tests/prove -only compat,programs\n" +
-		"\n## Skipped checks\n\n" + skips.String()
+		"\n## Skipped checks\n\n[The saved results](../../tests/prove/clients.json) name each skipped check.\n\n" + skipTable(inOrder)
 }
 
 // cells returns a client's versions, and its result in each column.
@@ -121,12 +122,12 @@ func cells(summaries []Summary) []string {
 	return list
 }
 
-// noteList returns a list item with either the skipped checks of a client or its other notes, or "" if there are none.
-func noteList(summaries []Summary, ofSkips bool) string {
+// noteList returns a list item with the notes about the checks of a client that ran, or "" if there are none.
+func noteList(summaries []Summary) string {
 	var items strings.Builder
 	for _, s := range summaries {
 		for _, n := range s.Notes {
-			if (n.Verdict == "unsupported") == ofSkips {
+			if n.Verdict != "unsupported" {
 				fmt.Fprintf(&items, "  - %s*%s*: %s\n", noteLabels[n.Verdict], strings.Join(n.Features, "*, *"), n.Why)
 			}
 		}
@@ -135,4 +136,26 @@ func noteList(summaries []Summary, ofSkips bool) string {
 		return ""
 	}
 	return "- **" + summaries[0].Client + "**\n" + items.String()
+}
+
+// skipTable returns a table with each reason for which checks were skipped, and the clients to which it applies.
+func skipTable(summaries []Summary) string {
+	var reasons []string
+	clients := map[string][]string{}
+	for _, s := range summaries {
+		for _, n := range s.Notes {
+			if n.Verdict != "unsupported" || slices.Contains(clients[n.Why], s.Client) {
+				continue
+			}
+			if clients[n.Why] == nil {
+				reasons = append(reasons, n.Why)
+			}
+			clients[n.Why] = append(clients[n.Why], s.Client)
+		}
+	}
+	var rows strings.Builder
+	for _, why := range reasons {
+		fmt.Fprintf(&rows, "| %s | %s |\n", strings.Join(clients[why], ", "), strings.ReplaceAll(why, "|", `\|`))
+	}
+	return "| clients | why some checks were skipped |\n|---|---|\n" + rows.String()
 }

@@ -25,7 +25,7 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	got := table.Page([]table.Run{{Clients: table.Summarise(rows)}})
 	for _, want := range []string{
 		"| c † | 1 | 1/1 |  | 0/1 |",
-		"## Skipped checks\n\n- **c**\n  - *produce zstd*: no codec", "Holdfast failed in *group join*: a|b",
+		"skipped |\n|---|---|\n| c | no codec |", "Holdfast failed in *group join*: a|b",
 		"Did not run *everything*: no toolchain",
 		"Holdfast differs in *suite TestA*, *suite TestB*: it is skipped",
 	} {

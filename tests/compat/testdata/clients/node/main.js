@@ -26,7 +26,7 @@ if (zlib.zstdCompressSync) {
 
 const codec = (name) => {
   const type = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD }[name]
-  if (name === 'zstd' && !zlib.zstdCompressSync) throw new Unsupported(`kafkajs has no zstd of its own, and Node ${process.versions.node} neither`)
+  if (name === 'zstd' && !zlib.zstdCompressSync) throw new Unsupported('kafkajs has no built-in zstd codec')
   return type
 }
 
