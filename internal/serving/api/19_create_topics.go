@@ -12,6 +12,8 @@ package api
 //   - min.insync.replicas above the replication factor is refused.
 //   - A topic that is less safe than it could be has a warning as its error
 //     message, with error code 0.
+//   - The read-only entries that DescribeConfigs adds are ignored, because Kafbat UI
+//     clones or recreates a topic with all of its described entries.
 //   - A topic that is only validated gets no id.
 //   - More partitions than the brokers may open files for are refused with
 //     POLICY_VIOLATION.
@@ -81,7 +83,9 @@ func (a *API) creationRefusal(r *Request, t *wire.CreateTopicsRequestTopic) (kaf
 func newTopic(t *wire.CreateTopicsRequestTopic) controller.NewTopic {
 	n := controller.NewTopic{Name: t.Topic, Partitions: int(t.NumPartitions), ReplicationFactor: int(t.ReplicationFactor)}
 	for _, c := range t.Configs {
-		n.Configs = append(n.Configs, controller.Setting{Key: c.Name, Value: c.Value})
+		if !isStatusEntry(c.Name) {
+			n.Configs = append(n.Configs, controller.Setting{Key: c.Name, Value: c.Value})
+		}
 	}
 	for _, as := range t.ReplicaAssignment {
 		n.Assignments = append(n.Assignments, controller.Assignment{Partition: kafka.PartitionIndex(as.Partition), Brokers: ids(as.Replicas)})

@@ -26,6 +26,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
@@ -184,6 +185,12 @@ func clusterDefaults(in []config.Described) (out []config.Described) {
 		}
 	}
 	return out
+}
+
+// isStatusEntry reports whether a described entry of a topic reports its state, and is not a setting.
+func isStatusEntry(name string) bool {
+	key, isRemoved := strings.CutPrefix(name, policy.RemovedPrefix)
+	return isRemoved && policy.MayOutlastRemoval(key) || name == mirrorcall.CopyingKey
 }
 
 // isFromCommand reports whether one of Holdfast's commands asks, directly or through another broker.

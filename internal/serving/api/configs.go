@@ -39,6 +39,11 @@ func (a *API) askFor(r *Request, changes *configChanges, kind wire.ConfigResourc
 		if code == kafka.ErrNone && kind == wire.ConfigResourceTypeTopic && c.Op != controller.ConfigSubtract {
 			code, why = a.retentionGroupsRefusal(r, name, c.Key, c.Value)
 		}
+		// A tool that writes back all described entries also sets each removed setting to its default, which would release it.
+		if code == kafka.ErrNone && c.Op != controller.ConfigDelete && isStatusEntry(c.Key) {
+			code, why = kafka.ErrInvalidConfig, c.Key+" is read-only, because it reports the topic's state. "+
+				"Send only the settings that the topic should have: a described default may keep fewer records than the value in force"
+		}
 	}
 	if code == kafka.ErrNone {
 		code, why = a.configTarget(kind, name)

@@ -1,6 +1,7 @@
 package backups_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -99,5 +100,37 @@ func TestRemovedSettings_KeepEvictedRecords(t *testing.T) {
 		wantStartAfter(t, v.Admin, 6*time.Minute, 0)
 		v.SetTopic("orders", config.RemoteStorageKey, "false")
 		wantStartAfter(t, v.Admin, 6*time.Minute, 5)
+	})
+}
+
+// Kafbat UI clones and recreates a topic with all of its described entries. Other tools write them all back.
+func TestRemovedSettings_AToolCopiesAllDescribedEntries(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s := fixture.StartSites(t, 1, 1, shortRetention...)
+		s.Topic("orders", 1, "retention.ms", "-1")
+		s.Write("orders", 0, 5)
+		s.Mirror("orders")
+		s.AwaitEnd("orders", 5)
+		removeFromOrders(t, s.Source.Admin, "retention.ms")
+		for entry, c := range map[string]*kgo.Client{"holdfast.removed.retention.ms": s.Source.Admin, "holdfast.copying": s.Target.Admin} {
+			admin := kadm.NewClient(c)
+			described, err := admin.DescribeTopicConfigs(t.Context(), "orders")
+			if err != nil {
+				t.Fatal(err)
+			}
+			values := map[string]*string{}
+			var changes []kadm.AlterConfig
+			for _, x := range described[0].Configs {
+				values[x.Key], changes = x.Value, append(changes, kadm.AlterConfig{Name: x.Key, Value: x.Value})
+			}
+			if created, err := admin.CreateTopic(t.Context(), 1, 1, values, "clone"); err != nil {
+				t.Errorf("clone a topic with %s: %v: %s", entry, err, created.ErrMessage)
+			}
+			answers, err := admin.AlterTopicConfigsState(t.Context(), changes, "orders")
+			if err != nil || !strings.Contains(answers[0].ErrMessage, entry+" is read-only") {
+				t.Errorf("write back %s: %+v, %v", entry, answers, err)
+			}
+			wantStartAfter(t, c, 20*time.Second, 0)
+		}
 	})
 }
