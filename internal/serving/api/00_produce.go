@@ -63,6 +63,8 @@ type producing struct {
 	// flushesOnce: one flush round begins when everything is appended. A long request does not
 	// wait for that.
 	flushesOnce bool
+	// registryDeadline ends the wait for the schema registry. It is zero until the first batch is validated.
+	registryDeadline time.Time
 }
 
 // parkedAppend ties a place in the response to the append that it waits for.

@@ -93,7 +93,10 @@ func (p *producing) prepareBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 // with acks=0, where a refusal loses the batch.
 func (p *producing) ValidateSchemaIDs(to *partition.Partition, batch []byte) *record.Rejection {
 	rules := to.Config().SchemaValidation.Rules(to.Name().Plain)
-	return p.a.o.Schemas.IDs.Validate(batch, rules, p.request.Received.Add(schemaids.Wait))
+	if p.registryDeadline.IsZero() { // The request may already have waited for another partition, or for its transaction.
+		p.registryDeadline = p.a.o.Clock.Now().Add(schemaids.Wait)
+	}
+	return p.a.o.Schemas.IDs.Validate(batch, rules, p.registryDeadline)
 }
 
 // LookUpEarlier implements partition.Connection. It looks for unanswered batches first, because a batch whose log is gone is

@@ -197,3 +197,35 @@ func TestSchemaValidation_RegisterAndSendWhileTheLeaderIsKilled(t *testing.T) {
 		}
 	})
 }
+
+// The request first waits in vain for a partition that lacks in-sync replicas. That time does not count against the registry.
+func TestSchemaValidation_AfterTheRequestHasWaitedForAnotherTopic(t *testing.T) {
+	withSchemas(t, 3, func(t *testing.T, f *brokertest.Cluster) {
+		value := registeredValue(f.Brokers[0], "t-value", 1)
+		stopped, at := schemaLeader(f)
+		c, conn := f.Client(), f.Dial(at)
+		defer c.Close()
+		defer conn.Close()
+		f.CreateOn(c, "unwritable", 1, "2", int32(at.ID), int32(stopped.ID))
+		f.CreateOn(c, "t", 1, "1", int32(at.ID))
+		validateValues(f, c, "TopicNameStrategy")
+		stopped.Kill(1)
+		<-time.After(20 * time.Second)
+		q := kmsg.NewPtrProduceRequest()
+		q.Version, q.Acks = 9, -1
+		for _, topic := range []string{"unwritable", "t"} {
+			b := record.NewBuilder(record.Options{})
+			b.Append(1000, nil, value)
+			batch, err := b.Build(nil)
+			f.Must(err)
+			partitions := []kmsg.ProduceRequestTopicPartition{{Records: batch}}
+			q.Topics = append(q.Topics, kmsg.ProduceRequestTopic{Topic: topic, Partitions: partitions})
+		}
+		got := brokertest.RoundTrip[*kmsg.ProduceResponse](conn, q).Topics
+		for i, want := range []kafka.ErrorCode{kafka.ErrNotEnoughReplicas, kafka.ErrNone} {
+			if code := kafka.ErrorCode(got[i].Partitions[0].ErrorCode); code != want {
+				t.Errorf("%s gets %v, want %v", got[i].Topic, code, want)
+			}
+		}
+	})
+}
