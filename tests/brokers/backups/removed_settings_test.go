@@ -75,14 +75,19 @@ func TestRemovedSettings_ReachARestoreAndYieldToAFullDisk(t *testing.T) {
 	})
 }
 
+func mirrorThenRemoveRetention(t *testing.T) fixture.Sites {
+	s := fixture.StartSites(t, 1, 1, shortRetention...)
+	s.Topic("orders", 1, "retention.ms", "-1")
+	s.Write("orders", 0, 5)
+	s.Mirror("orders")
+	s.AwaitEnd("orders", 5)
+	removeFromOrders(t, s.Source.Admin, "retention.ms")
+	return s
+}
+
 func TestRemovedSettings_ReachAMirror(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		s := fixture.StartSites(t, 1, 1, shortRetention...)
-		s.Topic("orders", 1, "retention.ms", "-1")
-		s.Write("orders", 0, 5)
-		s.Mirror("orders")
-		s.AwaitEnd("orders", 5)
-		removeFromOrders(t, s.Source.Admin, "retention.ms")
+		s := mirrorThenRemoveRetention(t)
 		wantStartAfter(t, s.Target.Admin, 2*time.Minute, 0)
 		s.PromoteOnly("orders")
 		wantUnlimited(t, s.Target.Admin, "orders")
@@ -106,12 +111,7 @@ func TestRemovedSettings_KeepEvictedRecords(t *testing.T) {
 // Kafbat UI clones and recreates a topic with all of its described entries. Other tools write them all back.
 func TestRemovedSettings_AToolCopiesAllDescribedEntries(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		s := fixture.StartSites(t, 1, 1, shortRetention...)
-		s.Topic("orders", 1, "retention.ms", "-1")
-		s.Write("orders", 0, 5)
-		s.Mirror("orders")
-		s.AwaitEnd("orders", 5)
-		removeFromOrders(t, s.Source.Admin, "retention.ms")
+		s := mirrorThenRemoveRetention(t)
 		for entry, c := range map[string]*kgo.Client{"holdfast.removed.retention.ms": s.Source.Admin, "holdfast.copying": s.Target.Admin} {
 			admin := kadm.NewClient(c)
 			described, err := admin.DescribeTopicConfigs(t.Context(), "orders")
