@@ -38,7 +38,8 @@ func (k validationKeys) rows() []Key {
 	rule := Rule{Text: names.Text, Check: func(v Value) error { return names.Check(Value{Text: plainValue(v.Text)}) }}
 	return slices.Concat(
 		k.enable.rows(Key{Type: Bool, Default: "false",
-			Doc: fmt.Sprintf("Whether a batch is refused if a %s in it lacks the id of a schema that is registered for the topic.", k.part)}),
+			Doc: fmt.Sprintf("Whether a batch is refused if a %s in it lacks the id of a schema that is registered for the topic.",
+				k.part)}),
 		k.strategy.rows(Key{Type: String, Default: string(schema.TopicName), Rule: rule,
 			Doc: fmt.Sprintf("Which subjects count for %s. Confluent's Java package may stand before the name.", k.enable.confluent)}))
 }
