@@ -196,7 +196,7 @@ func isStatusEntry(name string) bool {
 // isFromCommand reports whether one of Holdfast's commands asks, directly or through another broker.
 func isFromCommand(r *Request) bool {
 	_, isForwarded := r.Conn.Peer()
-	return isForwarded || strings.HasPrefix(r.clientID(), "holdfast")
+	return isForwarded || hasOwnClientID(&r.Header)
 }
 
 func wanted(names []string, name string) bool {
