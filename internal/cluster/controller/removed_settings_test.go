@@ -166,3 +166,22 @@ func TestRemovedSettings_OutlastAPauseAndADeletion(t *testing.T) {
 		t.Error("a removal has resumed retention after the undelete")
 	}
 }
+
+// The loss ledger compares a new value with the removed one, because the default was never in force.
+func TestRemovedSettings_RestoringIsNoDestructiveChange(t *testing.T) {
+	w := worldWithOrders(t, "cleanup.policy=compact", "retention.ms=-1")
+	w.alterOrders(0, "cleanup.policy", "retention.ms")
+	entries := len(w.image.Incidents())
+	w.alterOrders(0, "cleanup.policy=compact", "retention.ms=-1")
+	if added := w.image.Incidents()[entries:]; len(added) > 0 {
+		t.Errorf("restoring the settings added %+v", added)
+	}
+
+	w = worldWithOrders(t, "retention.ms=-1")
+	w.alterOrders(0, "retention.ms")
+	entries = len(w.image.Incidents())
+	w.alterOrders(0, "retention.ms=999999999999")
+	if added := w.image.Incidents()[entries:]; len(added) != 1 || !strings.Contains(added[0].Reason, "from -1 to 999999999999") {
+		t.Errorf("a value below the removed one added %+v", added)
+	}
+}

@@ -71,6 +71,18 @@ func merged(base, over map[string]string) map[string]string {
 	return all
 }
 
+// replacedBy returns the overrides that `next` replaces. A removed setting counts if `next` sets its key again, so that
+// restoring it changes nothing.
+func replacedBy(t *meta.Topic, next map[string]string) map[string]string {
+	own := merged(t.Configs, nil)
+	for _, s := range t.Removed {
+		if _, isSet := next[s.Key]; isSet {
+			own[s.Key] = s.Value
+		}
+	}
+	return own
+}
+
 // Overrides returns the topic's own settings in force, which include its removed settings. The caller must not change
 // the result.
 //

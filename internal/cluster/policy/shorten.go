@@ -117,7 +117,7 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 		}
 		found := plain
 		if len(old.Configs)+len(t.Configs) > 0 {
-			found = changes(old.Configs, t.Configs)
+			found = changes(replacedBy(old, t.Configs), t.Configs)
 		}
 		for _, c := range found {
 			if _, listed := at[c]; !listed {
