@@ -64,10 +64,10 @@ func TestRemovedSettings_AToolConvergesAndRaisesOneFinding(t *testing.T) {
 	const restore = "topic alter orders --set retention.groups=billing --set retention.ms=-1"
 	b.run("", "cluster health").want(t, 0, "`holdfast "+restore+"`")
 	b.run("", "topic describe orders").want(t, 0, "holdfast.removed.retention.ms", "Retention waits for")
-	b.run("", restore).want(t, 0)
+	b.run("", restore).want(t, 0, "retention.ms: removed -> -1")
 	awaitFindings()
 
-	b.run("", "topic alter orders --delete retention.ms").want(t, 0, "without --yes")
+	b.run("", "topic alter orders --delete retention.ms").want(t, 0, "Without --yes")
 	awaitFindings("removed-settings")
 	b.run("", "topic alter orders --delete retention.ms --delete retention.groups --yes").want(t, 0, "2 unread by group billing")
 	if out := b.run("", "topic describe orders").want(t, 0).out; strings.Contains(out, "holdfast.removed") {

@@ -320,10 +320,10 @@ func refusal(r *kgo.Record, err error) string {
 			"or is being restored. `%s` says which. Write to its source, or wait for the promotion or the restore",
 			display.Clean(r.Topic), shell.Holdfast("topic describe", display.Clean(r.Topic)))
 	}
-	const schemaHint = " A topic that validates schema ids needs --encode, with a schema of its own subject."
+	const schemaHint = " If the topic validates schema ids, use --encode with a schema of its own subject."
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
-		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +
-			"An empty key counts as none." + schemaHint
+		return err.Error() + schemaHint + " If it is compacted (cleanup.policy), it needs a key in every record: " +
+			"use -k KEY, or %k in -f. An empty key counts as none."
 	}
 	if errors.Is(err, kerr.InvalidRecord) {
 		return err.Error() + " The fault may be in another record of its batch." + schemaHint

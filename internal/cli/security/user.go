@@ -217,7 +217,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		return a.userResults(list)
 	}
 	who := display.Clean(strings.Join(names, ", "))
-	question := fmt.Sprintf("Deleting %s on %s: clients can no longer log in as this user, and their connections end.", who, a.Target)
+	question := fmt.Sprintf("Deleting %s on %s will end the connections of this user, and refuse its logins.", who, a.Target)
 	if err := a.Confirm(yes, question); err != nil {
 		return err
 	}

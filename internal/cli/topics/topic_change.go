@@ -202,8 +202,8 @@ func changeText(s plan.Settings, changes []kadm.AlterConfig, had, partitions int
 		case kadm.SubtractConfig:
 			list = append(list, fmt.Sprintf("%s: %s, without %s", c.Name, display.Clean(old), value))
 		default:
-			if old == value {
-				value += ", which was already in force"
+			if s.IsRemoved(c.Name) {
+				old = "removed"
 			}
 			list = append(list, fmt.Sprintf("%s: %s -> %s", c.Name, display.Clean(old), value))
 		}

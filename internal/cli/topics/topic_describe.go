@@ -318,7 +318,7 @@ func (t *DescribedTopic) addConfigs(configs []kadm.Config, all bool) {
 		row := describedConfig{Key: c.Key, Value: c.Value, Source: strings.ToLower(strings.TrimSuffix(c.Source.String(), "_CONFIG"))}
 		listed := all || c.Source != kmsg.ConfigSourceDefaultConfig || slices.Contains(alwaysShown, c.Key)
 		if strings.HasPrefix(c.Key, policy.RemovedPrefix) {
-			listed, row.Source = true, "removed"
+			listed, row.Source = true, "removed, still in force"
 		}
 		if listed {
 			t.Configs = append(t.Configs, row)

@@ -32,12 +32,16 @@ type Settings struct {
 	Values   map[string]string
 	Err      error             // Err is the reason why the broker did not return the settings.
 	defaults map[string]string // defaults holds the values that apply if the topic's own value is deleted.
+	removed  []string          // removed holds the keys of the removed settings.
 }
 
 // SettingsFrom builds Settings from a topic's entries in a DescribeConfigs response.
 func SettingsFrom(configs []kadm.Config) Settings {
 	s := Settings{Values: map[string]string{}, defaults: map[string]string{config.GroupsKey: ""}}
 	for _, c := range configs {
+		if key, isRemoved := strings.CutPrefix(c.Key, policy.RemovedPrefix); isRemoved {
+			s.removed = append(s.removed, key)
+		}
 		if s.Values[c.Key] = "unset"; c.Value != nil {
 			s.Values[c.Key] = *c.Value
 		}
@@ -68,6 +72,9 @@ func SettingsFrom(configs []kadm.Config) Settings {
 	policy.ApplyRemoved(s.Values)
 	return s
 }
+
+// IsRemoved reports whether a client has removed the setting, and it is still in force.
+func (s Settings) IsRemoved(key string) bool { return slices.Contains(s.removed, key) }
 
 // SettingsOf fetches the settings of the topics. The entry of an unknown topic has no values, and has Err set.
 func SettingsOf(ctx context.Context, adm *kadm.Client, topics ...string) (map[string]Settings, error) {
