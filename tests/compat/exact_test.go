@@ -33,7 +33,8 @@ type exactApp struct {
 var exactApps = []exactApp{
 	{app: app{client: goClient("franz-go", "franzcopier", true)}, pin: `franz-go v(\S+)`, givesUp: `end: .*unable to dial`},
 	{app: app{client: goClient("sarama", "saramacopier", false)}, pin: `IBM/sarama v(\S+)`},
-	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`},
+	{app: copierOf("confluent-kafka (Python)", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
+		caveat: "librdkafka [can hang](client-pauses.md#if-librdkafka-still-hangs) when the coordinator of its group stops"},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
 		givesUp: `exception when trying to find a node to send a transactional request to`,
 		caveat:  "the client hangs if its transaction coordinator refuses a connection, so the application must exit by itself"},

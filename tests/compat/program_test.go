@@ -73,7 +73,7 @@ var clients = []client{
 	librdkafka("2.0.2", "311", false),
 	librdkafka("2.3.0", "311", true),
 	{
-		name: "rskafka (Rust)", dir: "clients/rust", groups: "rskafka has no consumer groups", needs: []string{"cargo"},
+		name: "rskafka (Rust)", dir: "clients/rust", groups: "the client has no consumer groups", needs: []string{"cargo"},
 		deps:  []string{"Cargo.toml"},
 		fetch: []string{"cargo", "fetch", "-q"}, build: []string{"cargo", "build", "-q"}, run: []string{"target/debug/holdfast-test-client"},
 	},
@@ -126,7 +126,7 @@ func kafkaPythonOf2019() client {
 	c := pythonClient("kafka-python of 2019", "kafkapython")
 	c.age = "kafka-python==1.4.7 lz4==4.4.5 python-snappy==0.7.3"
 	c.fetch = []string{"sh", "-c", "python3 -m venv venv && venv/bin/pip install -q " + c.age}
-	c.lacks = map[string]string{"zstd": "the client had no zstd in 2019"}
+	c.lacks = map[string]string{"zstd": "this version has no zstd"}
 	return c
 }
 
@@ -138,7 +138,7 @@ func librdkafka(version, python string, ci bool) client {
 		fetch: []string{"sh", "fetch.sh", version, python}, run: []string{"python3", "main.py"},
 	}
 	if strings.HasPrefix(version, "0.") {
-		c.lacks = map[string]string{"zstd": "the library had no zstd in 2018"}
+		c.lacks = map[string]string{"zstd": "this version has no zstd"}
 	}
 	if version == "1.3.0" {
 		c.lacks = map[string]string{

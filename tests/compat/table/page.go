@@ -45,7 +45,8 @@ var columns = []struct{ name, checks string }{
 	{"app", "A sample application of the framework runs."},
 	{"tool", "Kafka's tools print what they print with Apache Kafka. Those for open transactions, running KIP-848 groups and " +
 		"share groups are compared with patterns instead."},
-	{"suite", "The library's own tests run. One that is skipped because of Holdfast counts as not passed."},
+	{"suite", "The library's own tests run. " +
+		"In this column, a test that is skipped because of Holdfast counts as not passed."},
 }
 
 const pageHead = "# Tested clients\n\n" +

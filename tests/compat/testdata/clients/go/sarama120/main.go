@@ -228,7 +228,7 @@ func admin(cl sarama.Client, c *sarama.Config, r proto.Request) (string, error) 
 	case "delete-topic":
 		return "", adm.DeleteTopic(r.Topic)
 	}
-	return "", proto.Unsupported("this client version of 2018 lacks the admin operation")
+	return "", proto.Unsupported("the client lacks this admin operation")
 }
 
 func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {

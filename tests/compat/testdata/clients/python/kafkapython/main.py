@@ -15,15 +15,19 @@ NEW_CALLS = ("describe-topic", "describe-config", "list-groups", "describe-group
 
 def missing(r):
     """What the versions of 2019 had not got."""
-    if OLD and (r["verb"] == "produce" and (r["mode"] in ("idempotent", "kept") or r["compression"] == "zstd") or r.get("op") in NEW_CALLS):
-        raise proto.Unsupported("this client version of 2019 lacks the feature")
+    if OLD and r["verb"] == "produce" and r["compression"] == "zstd":
+        raise proto.Unsupported("this version has no zstd")
+    if OLD and r["verb"] == "produce" and r["mode"] in ("idempotent", "kept"):
+        raise proto.Unsupported("the client has no idempotent producer")
+    if OLD and r.get("op") in NEW_CALLS:
+        raise proto.Unsupported("the client lacks this admin operation")
 
 
 def reach(r):
     conf = {"bootstrap_servers": r["addr"]}
     if login := r.get("login"):
         if OLD and login["mechanism"] != "PLAIN":
-            raise proto.Unsupported("this client version of 2019 lacks the feature")
+            raise proto.Unsupported("this version lacks the SASL mechanism")
         conf.update(security_protocol="SASL_SSL", ssl_cafile=login["ca"], sasl_mechanism=login["mechanism"],
                     sasl_plain_username=login["user"], sasl_plain_password=login["password"])
         if login["mechanism"] == "OAUTHBEARER":

@@ -75,7 +75,9 @@ def client(kind, addr, login=None, **conf):
     text, handle = c.create_string_buffer(512), lib.rd_kafka_conf_new()
     for name, value in {"bootstrap.servers": addr, **reach(login), **conf}.items():
         if lib.rd_kafka_conf_set(c.c_void_p(handle), name.replace("_", ".").encode(), str(value).encode(), text, c.c_size_t(512)):
-            raise proto.Unsupported(text.value.decode())
+            if value == "zstd":
+                raise proto.Unsupported("this version has no zstd")
+            raise proto.Unsupported(f"this version rejects `{name.replace('_', '.')}={value}`")
     if kind == PRODUCER:
         lib.rd_kafka_conf_set_events(c.c_void_p(handle), DELIVERY_REPORTS)
     rk = lib.rd_kafka_new(kind, c.c_void_p(handle), text, c.c_size_t(512))
