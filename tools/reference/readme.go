@@ -51,10 +51,10 @@ const (
 		"All three lost power after every 50 s of writes. " +
 		"Kafka loses what Linux has not yet written back, so its share depends on that interval."
 	rateConditions = " The rates are from simulated cloud volumes of 125 MB/s, and only Holdfast encrypts replication."
-	coldKafka      = " Kafka was still getting faster when its warm-up ended."
+	coldKafka      = " Kafka was still getting faster when its warm-up ended, so its rates may be too low."
 	methods        = " See the methods for [losses](docs/reference/proof.md) and [rates](docs/reference/performance.md#method)."
-	failover       = "\n\nWhen a Holdfast leader is killed, a Go producer pauses for KILLED (median); when it freezes, for FROZEN. " +
-		"[Other clients take longer](docs/guide/failover.md).\n"
+	failover       = "\n\nWhen a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
+		"when it freezes, for FROZEN. [Other clients take longer](docs/guide/failover.md).\n"
 )
 
 // besideKafka returns the rows of the benchmark tables in `page` as load, figure, and the medians of the README's
