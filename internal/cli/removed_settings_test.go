@@ -67,6 +67,15 @@ func TestRemovedSettings_AToolConvergesAndRaisesOneFinding(t *testing.T) {
 	b.run("", restore).want(t, 0, "retention.ms: removed -> -1")
 	awaitFindings()
 
+	// A script needs --yes even if no record would be deleted yet.
+	b.run("", "topic create empty --set retention.ms=-1").want(t, 0)
+	for range 2 {
+		b.run("", "topic alter empty --delete retention.ms").want(t, 0, "Without --yes")
+		b.run("", "topic describe empty").want(t, 0, "holdfast.removed.retention.ms", "removed, still in force")
+	}
+	b.run("", "topic alter empty --delete retention.ms --yes").want(t, 0)
+	awaitFindings()
+
 	b.run("", "topic alter orders --delete retention.ms").want(t, 0, "Without --yes")
 	awaitFindings("removed-settings")
 	b.run("", "topic alter orders --delete retention.ms --delete retention.groups --yes").want(t, 0, "2 unread by group billing")

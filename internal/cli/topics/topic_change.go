@@ -134,8 +134,8 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 	}
 	altered, grown, done := settings.Topics, growth.Topics, "would-alter"
 	if !o.dryRun {
-		if len(o.Del) > 0 && !o.yes && !a.Streams.InTTY && slices.ContainsFunc(altered, plan.TopicAlteration.MayDeleteExisting) {
-			settings.Unconfirmed = true
+		settings.Unconfirmed = !o.yes && !a.Streams.InTTY
+		if settings.Unconfirmed && len(o.Del) > 0 && slices.ContainsFunc(altered, plan.TopicAlteration.IsDestructive) {
 			a.Talk("Without --yes, the brokers may delay that deletion by topic.delete.retention.ms. " +
 				"`holdfast cluster health` then shows how to undo the change.")
 		}

@@ -181,11 +181,6 @@ func (a Alteration) send(ctx context.Context, topics []string) (kadm.AlterConfig
 	return ops.AlterTopicsNow(ctx, a.conn.Client, a.configs, topics...)
 }
 
-// MayDeleteExisting reports whether the change deletes records that the topic has now, or whether that is unknown.
-func (a TopicAlteration) MayDeleteExisting() bool {
-	return a.Unknown != nil || slices.ContainsFunc(a.Kinds(), func(k Kind) bool { return k.What == ExistingRecords })
-}
-
 func (a TopicAlteration) failure() error { return a.Refusal }
 
 // IsDestructive reports whether the change deletes records or puts them at risk.
