@@ -37,7 +37,7 @@ var exactApps = []exactApp{
 		caveat: "librdkafka [can hang](client-pauses.md#if-librdkafka-still-hangs) when the coordinator of its group stops"},
 	{app: copierOf("kafka-python", "venv/bin/python", "copier.py"), pin: `==(\S+)`,
 		givesUp: `exception when trying to find a node to send a transactional request to`,
-		caveat:  "the client hangs if its transaction coordinator refuses a connection, so the application must exit by itself"},
+		caveat:  "the client hangs if its transaction coordinator refuses a connection, so let a watchdog restart the application"},
 	{app: copierOf("kafkajs", "node", "copier.js"), pin: `"kafkajs": "([^"]+)`,
 		givesUp: `(?m)^KafkaJS(Connection|BrokerNotFound|ProtocolError: .*coordinator)`,
 		caveat: "write to only one partition in each send call, because kafkajs can drop records when it retries a call for " +
@@ -49,7 +49,7 @@ var exactApps = []exactApp{
 		allowed: []quiet.Allowance{withoutIdempotence}},
 		pin: `<kafka>([0-9.]+)`},
 	flink("Flink", "INCREMENTING"),
-	flink("Flink with pooled ids", "POOLING"),
+	flink("Flink with pooled transactional ids", "POOLING"),
 }
 
 // copierOf returns an app that runs the command `run` in the directory of the named client.

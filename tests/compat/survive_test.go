@@ -20,7 +20,7 @@ import (
 // surviveCaveats describes the setting that a client's program changes, because the defaults get no write acknowledged.
 var surviveCaveats = map[string]string{
 	"kafka-go": "the test sets `RequiredAcks` to 1, because with the default of 0 no write is acknowledged",
-	"sarama of 2018": "set `Config.Version` to 0.11 or newer, as the tests do; with the default, every write fails, because " +
+	"sarama of 2018": "set `Config.Version` to 0.11 or newer, as all checks do; with the default, every write fails, because " +
 		"Holdfast refuses the message format of Kafka 0.8",
 }
 

@@ -13,8 +13,9 @@ import (
 var byUse = []string{
 	"Apache Kafka Java client", "confluent-kafka (Python)", "kafka-python", "kafkajs", "sarama", "kafka-go", "confluent-kafka-go",
 	"franz-go", "aiokafka", "kcat (librdkafka)", "rskafka (Rust)",
-	"Spring Kafka", "Spring's retry topics", "Kafka Streams", "Kafka Connect", "Debezium for PostgreSQL", "Flink", "Flink with pooled ids",
-	"MirrorMaker 2", "Apache Kafka's tools", "Apache Kafka's tools for share groups", "faust-streaming", "Quix Streams",
+	"Spring Kafka", "Spring's retry topics", "Kafka Streams", "Kafka Connect", "Debezium for PostgreSQL", "Flink",
+	"Flink with pooled transactional ids", "MirrorMaker 2", "Apache Kafka's tools", "Apache Kafka's tools for share groups",
+	"faust-streaming", "Quix Streams",
 	"librdkafka 2.3.0", "librdkafka 2.0.2", "librdkafka 1.6.0", "librdkafka 1.3.0", "librdkafka 0.11.6", "kafka-python of 2019",
 	"sarama of 2018",
 }

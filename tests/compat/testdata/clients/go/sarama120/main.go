@@ -228,7 +228,7 @@ func admin(cl sarama.Client, c *sarama.Config, r proto.Request) (string, error) 
 	case "delete-topic":
 		return "", adm.DeleteTopic(r.Topic)
 	}
-	return "", proto.Unsupported("the client lacks this admin operation")
+	return "", proto.Unsupported("the client lacks some admin operations")
 }
 
 func (client) Survive(r proto.Request, stop <-chan struct{}, emit proto.Emit) error {

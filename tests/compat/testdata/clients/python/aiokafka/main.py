@@ -122,7 +122,7 @@ async def admin_value(a, r):
         tp = TopicPartition(topic, r["partition"])
         return (await a.list_consumer_group_offsets(name, partitions=[tp]))[tp].offset
     else:
-        raise proto.Unsupported("the client lacks this admin operation")
+        raise proto.Unsupported("the client lacks some admin operations")
     return ""
 
 

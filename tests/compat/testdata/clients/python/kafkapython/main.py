@@ -20,7 +20,7 @@ def missing(r):
     if OLD and r["verb"] == "produce" and r["mode"] in ("idempotent", "kept"):
         raise proto.Unsupported("the client has no idempotent producer")
     if OLD and r.get("op") in NEW_CALLS:
-        raise proto.Unsupported("the client lacks this admin operation")
+        raise proto.Unsupported("the client lacks some admin operations")
 
 
 def reach(r):

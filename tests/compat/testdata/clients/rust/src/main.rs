@@ -125,7 +125,7 @@ async fn admin(r: &Value) -> Result<(), Failure> {
             topics.iter().find(|t| t.name == topic).map_or(0, |t| t.partitions.len()).to_string()
         }
         "list-offsets" => partition(r).await?.get_offset(OffsetAt::Latest).await?.to_string(),
-        _ => return unsupported("the client lacks this admin operation"),
+        _ => return unsupported("the client lacks some admin operations"),
     };
     emit(json!({"event": "value", "value": value}));
     Ok(())
