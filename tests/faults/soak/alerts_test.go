@@ -27,6 +27,13 @@ const (
 // false alarms, so it only reports them.
 var machineAlerts = []string{"HoldfastDiskFilling", "HoldfastDiskSlow"}
 
+// trueFindings are the codes of the alert HoldfastFinding that the test itself causes, each with its reason.
+var trueFindings = map[string]string{
+	"temporary-directory":     "the test keeps its data in a temporary directory",
+	"volatile-file-system":    "the test keeps its data in a temporary directory",
+	"shared-transactional-id": "the copiers let fenced producers try to commit",
+}
+
 const prometheusConfig = `global: {scrape_interval: 15s, evaluation_interval: 15s}
 rule_files: [%q]
 scrape_configs:
@@ -109,8 +116,10 @@ func (p prometheus) judge() string {
 	p.must(err)
 	var names []string
 	for _, alert := range fired {
-		name := alert.Metric["alertname"]
+		name, code := alert.Metric["alertname"], alert.Metric["code"]
 		switch {
+		case name == "HoldfastFinding" && trueFindings[code] != "":
+			name += fmt.Sprintf(" (%s, because %s)", code, trueFindings[code])
 		case slices.Contains(machineAlerts, name):
 			name += " (about the machine, not judged)"
 		case name != trueAlert:
