@@ -142,6 +142,7 @@
 //	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
+//	check_fetch.go  notifications of fetch sessions
 //	check_client.go what clients are told
 //	check_retention.go what may be gone from the beginning of a log, and what must
 //	check_removal.go  what no disk may have any more at rest

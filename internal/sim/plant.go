@@ -118,7 +118,7 @@ var plants = map[string]plant{
 	"serve-known": {text: "records that are known to be altered go on being served",
 		faults: []string{"bit rot"}, serveKnown: true},
 	"forget-change": {text: "the session of a follower does not hear of every change",
-		rare: true, faults: rough, forgetChange: true},
+		faults: rough, shows: missedChange, forgetChange: true},
 	"never-forgive": {text: "who was taken for dead is not believed when it answers",
 		faults: []string{shortCut}, neverForgive: true},
 	"own-horizon": {text: "a tombstone goes when its time is over, and nobody asks who has it",

@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
@@ -59,6 +60,8 @@ type openSession struct {
 	session *session.Session
 	mail    session.Mailbox
 	wake    func() // the fetch that waits
+	// hearings has the session's subscriptions, for checkNotified.
+	hearings []*hearing
 }
 
 // hearing is a session that hears of one partition, as package api has it.
@@ -88,7 +91,10 @@ func (h *hearing) Changed(c partition.Change) {
 func (h *hearing) Waits() bool { return false }
 
 // Close implements session.Source.
-func (h *hearing) Close() { h.to.Unsubscribe(h) }
+func (h *hearing) Close() {
+	h.to.Unsubscribe(h)
+	h.of.hearings = slices.DeleteFunc(h.of.hearings, func(x *hearing) bool { return x == h })
+}
 
 func (s *openSession) hear(at *session.Partition, to *partition.Partition) {
 	old, ok := at.Source.(*hearing)
@@ -99,7 +105,7 @@ func (s *openSession) hear(at *session.Partition, to *partition.Partition) {
 		old.Close()
 	}
 	h := &hearing{of: s, at: at, to: to}
-	at.Source = h
+	at.Source, s.hearings = h, append(s.hearings, h)
 	to.Subscribe(h)
 }
 
@@ -129,6 +135,7 @@ func (f *serving) begin() kafka.ErrorCode {
 func (f *serving) look(expired bool) {
 	f.looks++
 	out, seen, found := f.read()
+	f.checkNotified(seen)
 	answered := f.wait.Enough(&found, int(f.q.MinBytes), f.n.w.moment()) || f.session.Len() == 0 || expired
 	if f.session.EndScan(seen, answered); answered {
 		f.reply(out.Append(nil, f.version))
