@@ -16,9 +16,11 @@ import (
 const (
 	few, many = 10, 10_000
 	rounds    = 200
-	// moreMax is how many more times a block of code may run per round with `many` partitions than with `few`. Each
-	// of about 650 topic lookups needs seven more comparisons.
-	moreMax = many * 3 / 5
+	// A block of code fails the test if it exceeds both limits. moreMax is how many more times it may run per round
+	// with `many` partitions than with `few`. factorMax allows for the comparisons of topic lookups, which grow with
+	// the logarithm of the number of topics.
+	moreMax   = many * 3 / 5
+	factorMax = 3
 )
 
 // counted lists the instrumented packages, which serve requests and maintain the metadata.
@@ -40,7 +42,7 @@ func TestRequestsLeaveIdlePartitionsAlone(t *testing.T) {
 	most := 0
 	for _, place := range slices.Sorted(maps.Keys(after)) {
 		more := (after[place] - before[place]) / rounds
-		if most = max(most, more); more > moreMax {
+		if most = max(most, more); more > moreMax && after[place] > factorMax*before[place] {
 			t.Errorf("%s runs %d times more in each round with %d idle partitions than with %d", place, more, many, few)
 		}
 	}
