@@ -81,7 +81,7 @@ func FaultyBinary(tb testing.TB) string {
 // The versions that clusters run when they meet the one under test: the first release, and the last.
 const (
 	FirstRelease = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3" // 0.1.0
-	LastRelease  = "41dfab0c8b44c7a125db29bb3b743afabed9b0cd" // 0.5.0
+	LastRelease  = "0a95691647c32d68871b5a1629b1edde0e988d67" // 0.6.0
 )
 
 // BeforeReleases is a build without a version number, the last one whose newest feature level is 3.
