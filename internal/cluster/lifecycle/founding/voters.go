@@ -45,9 +45,22 @@ func (c Candidate) rank() int {
 	return rankBoth
 }
 
-// before sorts candidates: by rank; then who has a vote keeps it; newcomers come from racks
-// in which nobody votes yet.
-func (c Candidate) before(d Candidate, taken map[string]bool) int {
+// seating counts the votes that ChooseVoters has given to each rack so far.
+type seating struct {
+	size   int // size is the number of votes in all.
+	byRack map[string]int
+}
+
+// isFull reports whether one more vote would let the rack's failure take the majority away. A member without a rack is
+// never in a full one.
+func (s seating) isFull(rack string) bool { return rack != "" && s.byRack[rack] >= max(1, s.size/2) }
+
+// before sorts candidates: by rank; then those in racks that are not full; then who has a vote keeps it; newcomers come
+// from racks in which nobody votes yet.
+//
+// The rank is first, so that no broker displaces a dedicated controller at a third site. A voter that is only away keeps
+// its vote and counts for its rack, so that a rolling restart moves no vote. If all racks are full, no vote moves either.
+func (c Candidate) before(d Candidate, seats seating) int {
 	first := func(x, y bool) int { // those with x before those without
 		switch {
 		case x == y:
@@ -57,13 +70,14 @@ func (c Candidate) before(d Candidate, taken map[string]bool) int {
 		}
 		return 1
 	}
-	return cmp.Or(c.rank()-d.rank(), first(c.Votes, d.Votes), first(d.Away, c.Away), first(taken[d.Rack], taken[c.Rack]), cmp.Compare(c.Broker, d.Broker))
+	return cmp.Or(c.rank()-d.rank(), first(seats.isFull(d.Rack), seats.isFull(c.Rack)), first(c.Votes, d.Votes), first(d.Away, c.Away),
+		first(seats.byRack[d.Rack] > 0, seats.byRack[c.Rack] > 0), cmp.Compare(c.Broker, d.Broker))
 }
 
 // ChooseVoters says who votes on metadata, in the order of ids: three where there are so
 // many, or five where so many are only controllers. Where have is more, as many as that, as
 // long as they are not gone. It is always an odd number, because one more survives no more
-// deaths; 0 only without candidates.
+// deaths; 0 only without candidates. No rack gets a majority of the votes if candidates of the same rank can prevent that.
 func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	controllers, usable, most := 0, 0, votersTarget
 	for _, c := range all {
@@ -82,16 +96,17 @@ func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 		most = VotersMax
 	}
 	size := max(1, odd(min(most, usable)), min(odd(have), max(votersTarget, odd(usable))))
-	all, taken := slices.Clone(all), map[string]bool{}
+	all, seats := slices.Clone(all), seating{size: size, byRack: map[string]int{}}
 	for i := range all {
 		if size == 1 && all[i].Role == kafka.RoleController {
 			all[i].Role = kafka.RoleBroker // who has the data had better have the only vote: one disk to lose, not two
 		}
 	}
 	for len(voters) < size && len(all) > 0 {
-		best := slices.MinFunc(all, func(a, b Candidate) int { return a.before(b, taken) })
+		best := slices.MinFunc(all, func(a, b Candidate) int { return a.before(b, seats) })
 		all = slices.DeleteFunc(all, func(c Candidate) bool { return c.Voter == best.Voter })
-		voters, taken[best.Rack] = append(voters, best.Voter), true
+		voters = append(voters, best.Voter)
+		seats.byRack[best.Rack]++
 	}
 	slices.SortFunc(voters, func(a, b Voter) int { return cmp.Compare(a.Broker, b.Broker) })
 	return voters
