@@ -35,6 +35,19 @@ func TestCanStop(t *testing.T) {
 	ask("cluster can-stop 3 --wait 5m").want(t, 0)
 }
 
+func TestCanStop_Rack(t *testing.T) {
+	t.Parallel()
+	inA, inB := config.Setting{Key: "broker.rack", Value: "a"}, config.Setting{Key: "broker.rack", Value: "1"}
+	c := startTrio(t, 0, inA, inA, inB)
+	ask := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", c.addresses[0])...) }
+	ask("cluster can-stop --rack 1 --wait 5m").want(t, 0, "yes: broker 3 can be stopped now")
+	ask("cluster can-stop --rack a").want(t, 10, "NO: do not stop brokers 1, 2 together now")
+	ask("cluster can-stop --rack 1 2").want(t, 10, "NO: do not stop brokers 2, 3 together now")
+	ask("cluster can-stop --rack 1 --rack b --wait 1h").want(t, 1, `is known to be in the rack "b"`)
+	ask("cluster can-stop a").want(t, 2, "--rack names a rack")
+	ask("cluster can-stop --rack=").want(t, 2, "missing argument")
+}
+
 func TestCanStop_OtherBrokersAreNeverAYes(t *testing.T) {
 	t.Parallel()
 	addr, _ := levelled(t, 3, 3, 3, 3)

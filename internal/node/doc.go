@@ -59,6 +59,7 @@
 //	last_run.go     what this process leaves for the next one
 //	unsettled.go    the partitions that lack something, for the health of a large cluster
 //	risks.go        the failures that the cluster survives, for metrics
+//	rack_layout.go  warnings about replicas and votes that share a rack
 //	compaction.go what the admin listener says of the cleaner
 //	acl_warnings.go  access rules that do not count
 //	producers.go  the warning about the memory of producers

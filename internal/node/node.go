@@ -80,6 +80,8 @@ type Options struct {
 	Level meta.FeatureLevel
 	// ManyPartitions lets a test have a large cluster with few; 0: manyPartitions.
 	ManyPartitions int
+	// VoterGone is how long a voter may be away before another member gets its vote. Only tests shorten it; 0: five minutes.
+	VoterGone time.Duration
 	// Console makes the web console of the admin listener. Nil: there is none.
 	Console func(admin.Host) admin.Console
 	// Faults names planted faults; only a build with the tag "faults" has any.
@@ -109,6 +111,7 @@ type Node struct {
 	time       *walltime.Clock
 	runs       *runRecorder
 	assessed   riskCache
+	rackLayout rackLayoutCache
 	arrivals   arrivals
 	readers    *groupquery.Querier
 	dispatcher *sharepartitionsvc.Dispatcher

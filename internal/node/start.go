@@ -286,8 +286,8 @@ func (n *Node) build(background context.Context) {
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
 		Time: n.time, Disk: n.probe.Reading, TurnAway: n.rejectClients, Yield: n.broker.Yield, Faults: n.plant.lifecycle(),
-		StaleDNS: n.staleDNS,
-		Applied:  n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil },
+		StaleDNS: n.staleDNS, VoterGone: n.o.VoterGone,
+		Applied: n.broker.Applied, DiskFull: n.dir.Full, Stopped: func() bool { return n.dir.Err() != nil },
 		Isolated: n.broker.Isolate, Logs: n.replicaLogs, QuietGroups: n.coord.Quiet, Settings: n.broker.Settings})
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)

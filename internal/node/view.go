@@ -31,6 +31,7 @@ func (n *Node) summary() admin.View {
 	v.Checks = n.checks()
 	v.Checks = append(v.Checks, n.lossChecks()...)
 	v.Checks = append(v.Checks, n.checkTransactions(image)...)
+	v.Checks = append(v.Checks, n.rackChecks(image)...)
 	if d := n.quorum.Describe(); d.Fork != "" {
 		v.Checks = append(v.Checks, finding.MetadataForked.New(d.Fork))
 	}

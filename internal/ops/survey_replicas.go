@@ -15,13 +15,14 @@ import (
 	"holdfast/internal/serving/report"
 )
 
-// SurveyStop collects the cluster state needed to decide whether the nodes in `stopping` can be stopped safely.
-func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID) (*healthcheck.Cluster, error) {
+// SurveyStop collects the cluster state needed to decide whether the nodes in `stopping`, and those in the `racks`, can be
+// stopped safely.
+func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID, racks ...string) (*healthcheck.Cluster, error) {
 	s, _, err := a.Survey(ctx, adm)
 	if err != nil {
 		return nil, err
 	}
-	s.AddReplicas(ctx, stopping)
+	s.AddReplicas(ctx, s.WithRacks(stopping, racks))
 	// Failures are ignored, because deleted topics never block a stop.
 	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{report.DeletedTopics})
 	reports := partitionstate.NewReports(deleted, nil)

@@ -24,7 +24,7 @@ import (
 
 const canStopLong = `Brokers and controllers can be stopped if, without them, every partition that has a replica there
 takes writes and keeps a safe copy, and the controllers keep their majority. Deleted topics only get
-a warning. Nothing is changed.
+a warning. --rack stands for all brokers and controllers with that broker.rack. Nothing is changed.
 
 If the answer is yes, the command also shows how many more members may fail meanwhile, and what
 would become unavailable first. If it is no, it shows why, and what to do. Unlike upgrade-check, it
@@ -32,25 +32,30 @@ also says no for anything that is unavailable whenever the broker stops, such as
 replica.
 
 Exit status: 0 yes, 10 no, 11 not known, because somebody has not answered; 1 if nobody could be
-asked, or no member has the id.`
+asked, or no member has the id or the rack.`
 
 func canStopCommand(a *app) *cobra.Command {
 	var wait time.Duration
-	cmd := &cobra.Command{Use: "can-stop ID...", Short: "Say whether these brokers can be stopped together now", Long: canStopLong,
-		Args: command.ArgRange(1, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster can-stop 2\n  holdfast cluster can-stop 4 5 6 --wait 10m && power-off-the-rack\n" +
+	var racks []string
+	cmd := &cobra.Command{Use: "can-stop [ID...]", Short: "Say whether these brokers can be stopped together now", Long: canStopLong,
+		Args: command.ArgRange(0, command.Unlimited), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast cluster can-stop 2\n  holdfast cluster can-stop --rack zone-a --wait 10m && power-off-the-rack\n" +
 			"  holdfast cluster can-stop 2 -O json",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if wait < 0 {
 				return failure.Usagef("--wait %s: expected a duration such as 30s", wait)
 			}
+			if len(args)+len(racks) == 0 || slices.Contains(racks, "") {
+				return failure.Usagef("missing argument: give broker ids, or --rack NAME; `holdfast cluster info` lists both")
+			}
 			ids, err := parseMemberIDs(args)
 			if err != nil {
 				return err
 			}
-			return a.checkWithin(cmd, wait, stopCheck{a, ids}.poll)
+			return a.checkWithin(cmd, wait, stopCheck{a, ids, racks}.poll)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until they can be stopped, for at most this long")
+	cmd.Flags().StringArrayVar(&racks, "rack", nil, "all members with this broker.rack `name`; can be repeated")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return connect.SecretIfDenied.For(cmd)
@@ -59,10 +64,14 @@ func canStopCommand(a *app) *cobra.Command {
 // parseMemberIDs parses node ids given as separate arguments or separated by commas. It returns them sorted and
 // without duplicates.
 func parseMemberIDs(args []string) (ids []kafka.BrokerID, err error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
 	for word := range strings.SplitSeq(strings.Join(args, ","), ",") {
 		id, err := strconv.ParseInt(word, 10, 32)
 		if err != nil || id < 0 {
-			return nil, failure.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers", display.Clean(word))
+			return nil, failure.Usagef("%q is not a broker id; `holdfast cluster info` lists the brokers, and --rack names a rack",
+				display.Clean(word))
 		}
 		ids = append(ids, kafka.BrokerID(id))
 	}
@@ -70,10 +79,12 @@ func parseMemberIDs(args []string) (ids []kafka.BrokerID, err error) {
 	return slices.Compact(ids), nil
 }
 
-// stopCheck is one run of `cluster can-stop`, which checks whether the nodes in `ids` can be stopped together.
+// stopCheck is one run of `cluster can-stop`, which checks whether the nodes in `ids` and in the `racks` can be stopped
+// together.
 type stopCheck struct {
 	*app
-	ids []kafka.BrokerID
+	ids   []kafka.BrokerID
+	racks []string
 }
 
 // stopResult is the output of `cluster can-stop`.
@@ -97,19 +108,23 @@ type stopObstacle struct {
 func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := q.Streams.Clock.Now()
 	for {
-		seen, err := q.SurveyStop(ctx, adm, q.ids)
+		seen, err := q.SurveyStop(ctx, adm, q.ids, q.racks...)
 		over := q.Streams.Clock.Since(began) >= wait
 		if err != nil && (over || isDenied(err)) {
 			return err
 		}
 		if err == nil {
-			v := seen.CanStop(q.ids)
+			if err := q.checkRacks(seen); err != nil {
+				return err
+			}
+			ids := seen.WithRacks(q.ids, q.racks)
+			v := seen.CanStop(ids)
 			if !seen.Foreign && len(v.NonMembers) > 0 && len(seen.Unanswered) == 0 {
 				return failure.WithFix(fmt.Errorf("the cluster at %s has no member with the id %s", q.Target, idsText(v.NonMembers)),
 					"`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers.")
 			}
 			if over || seen.Foreign || v.Worst() == finding.Warning {
-				return q.report(v)
+				return q.report(ids, v)
 			}
 		}
 		if !clock.Wait(ctx, q.Streams.Clock, ops.HealthEvery, nil) {
@@ -118,8 +133,19 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 	}
 }
 
-func (q stopCheck) report(v healthcheck.StopResult) error {
-	out := stopResult{Brokers: q.ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
+// checkRacks returns an error if no member is known to be in one of the racks. A misspelled rack must not get a yes.
+func (q stopCheck) checkRacks(seen *healthcheck.Cluster) error {
+	for _, rack := range q.racks {
+		if len(seen.WithRacks(nil, []string{rack})) == 0 {
+			return failure.WithFix(fmt.Errorf("no member of the cluster at %s is known to be in the rack %q", q.Target, display.Clean(rack)),
+				"`holdfast cluster info` shows the racks.")
+		}
+	}
+	return nil
+}
+
+func (q stopCheck) report(ids []kafka.BrokerID, v healthcheck.StopResult) error {
+	out := stopResult{Brokers: ids, Answer: "no", Obstacles: []stopObstacle{}, Warnings: []stopObstacle{}}
 	status := command.Exit(command.ExitBad)
 	switch v.Worst() {
 	case finding.Warning:

@@ -148,14 +148,17 @@ func (s *spread) resizeTopic(t kadm.TopicDetail, n int, q *kadm.AlterPartitionAs
 
 // resize is the partition's replicas with so many of them: the first stays the
 // preferred leader. New ones go to racks that have none, then to brokers with the
-// fewest; those that are not in sync, and do not lead, are dropped first.
+// fewest; those that are not in sync, and do not lead, are dropped first, and then
+// those that add no rack.
 func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
 	to := slices.Clone(p.Replicas)
 	for len(to) > n {
-		worth := func(id int32) int { return 2*btoi(id == p.Leader) + btoi(slices.Contains(p.ISR, id)) }
+		worth := func(id int32) []int {
+			return []int{btoi(id == p.Leader), btoi(slices.Contains(p.ISR, id)), -s.rackCost(to, id)}
+		}
 		drop := 0
 		for i, id := range to {
-			if worth(id) <= worth(to[drop]) {
+			if slices.Compare(worth(id), worth(to[drop])) <= 0 {
 				drop = i
 			}
 		}
@@ -168,8 +171,7 @@ func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
 			if slices.Contains(to, id) {
 				continue
 			}
-			taken := slices.ContainsFunc(to, func(other int32) bool { return s.racks[other] == s.racks[id] })
-			cost := [4]int{btoi(s.going()[id]), btoi(taken), s.replicas[id], int(id)}
+			cost := [4]int{btoi(s.going()[id]), s.rackCost(to, id), s.replicas[id], int(id)}
 			if next < 0 || slices.Compare(cost[:], best[:]) < 0 {
 				next, best = id, cost
 			}
@@ -178,6 +180,17 @@ func (s *spread) resize(p kadm.PartitionDetail, n int) []int32 {
 		to = append(to, next)
 	}
 	return to
+}
+
+// rackCost counts the other replicas in the broker's rack. A broker without a rack adds none, and so counts as sharing one.
+func (s *spread) rackCost(replicas []int32, id int32) (others int) {
+	if s.racks[id] == "" {
+		return 1
+	}
+	for _, other := range replicas {
+		others += btoi(other != id && s.racks[other] == s.racks[id])
+	}
+	return others
 }
 
 func btoi(b bool) int {

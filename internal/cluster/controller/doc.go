@@ -46,6 +46,7 @@
 // Deviations from Apache Kafka:
 //   - A new partition is led by the broker that leads the fewest of its topic, and then of
 //     the cluster. A rack that is down gets its copy by a move, when it is back.
+//   - A broker without a rack does not make the creation of topics fail. It adds no rack to a partition.
 //   - A new partition begins in a leader epoch above those of all deleted topics,
 //     so that clients which know topics by name notice that it is another log.
 //   - When an ISR change is refused because of a member, the partition epoch moves

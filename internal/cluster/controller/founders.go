@@ -12,6 +12,15 @@ func Expect(id kafka.BrokerID, directory kafka.DirectoryID) *meta.Broker {
 	return &meta.Broker{ID: id, Epoch: meta.EpochOfEntry, Directories: []kafka.DirectoryID{directory}, Fenced: true}
 }
 
+// PlacesPartitions reports whether the command may choose brokers for new partitions.
+func PlacesPartitions(command Command) bool {
+	switch command.(type) {
+	case CreateTopics, CreatePartitions, CreateMirrors, BeginRestore:
+		return true
+	}
+	return false
+}
+
 // giveUp forgets a founder that never came. Its replicas never held a record: partitions go
 // on without them.
 func (d *decision) giveUp(id kafka.BrokerID) *Error {

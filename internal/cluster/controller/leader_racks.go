@@ -71,7 +71,7 @@ func (l *load) leaderCandidates(racks []string) []*brokerLoad {
 	if len(racks) == 0 {
 		return all
 	}
-	inside := slices.DeleteFunc(slices.Clone(all), func(b *brokerLoad) bool { return !slices.Contains(racks, b.ownRack) })
+	inside := slices.DeleteFunc(slices.Clone(all), func(b *brokerLoad) bool { return !slices.Contains(racks, b.rack) })
 	if len(inside) > 0 {
 		return inside
 	}

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/placementring"
+	"holdfast/internal/cluster/rackspread"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
@@ -16,15 +17,14 @@ type load struct {
 	// brokers are in an order in which the racks take turns.
 	brokers []brokerLoad
 	at      map[kafka.BrokerID]int
-	racks   int           // 1 unless every broker has one
+	racks   rackspread.Racks
 	topic   kafka.TopicID // what brokerLoad.topic is about
 	broken  reach.Broken
 }
 
 type brokerLoad struct {
 	id         kafka.BrokerID
-	rack       string // rack is empty unless every broker has one.
-	ownRack    string // ownRack is the broker's own broker.rack.
+	rack       string
 	place      placementring.Position
 	live       bool
 	draining   bool
@@ -56,17 +56,13 @@ func (d *decision) placement() *load {
 }
 
 func newLoad(image *meta.Image) *load {
-	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenPeerLinks()}, image.Hosts()
-	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
+	l, hosts := &load{at: map[kafka.BrokerID]int{}, racks: rackspread.OfAll(image), broken: image.BrokenPeerLinks()}, image.Hosts()
 	partners := placementring.Of(image)
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
 		has := image.LoadOf(b.ID)
-		x := brokerLoad{id: b.ID, ownRack: b.Rack, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
+		x := brokerLoad{id: b.ID, rack: b.Rack, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
 			demoted: image.IsDemoted(b.ID), place: partners.PositionOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
-		if hasRacks {
-			x.rack = b.Rack
-		}
 		turn[b.ID] = sizes[x.rack]
 		sizes[x.rack]++
 		l.brokers = append(l.brokers, x)
@@ -75,7 +71,6 @@ func newLoad(image *meta.Image) *load {
 	for i, b := range l.brokers {
 		l.at[b.id] = i
 	}
-	l.racks = len(sizes)
 	return l
 }
 
@@ -138,19 +133,28 @@ func (x placer) partition(d *decision, index int, chosen []kafka.BrokerID) *meta
 	return p
 }
 
-// owesRack reports whether the planner is to give a rack its copy later. A replica on a broker that is down would cost
-// a copy until then, and with two replicas all writes.
+// owesRack reports whether the planner is to spread the replicas later, when a rack is back or a broker has got one. A
+// replica on a broker that is down would cost a copy until then, and with two replicas all writes.
 func (d *decision) owesRack(replicas []kafka.BrokerID) bool {
 	l := d.placement()
-	return d.image.FeatureLevel() >= meta.LevelMoves && len(l.racksOf(replicas)) < min(len(replicas), l.racks)
+	racks := make([]string, len(replicas))
+	for n, id := range replicas {
+		racks[n] = l.broker(id).rack
+	}
+	return d.image.FeatureLevel() >= meta.LevelMoves && l.racks.MayImproveLater(racks)
 }
 
-// racksOf counts replicas by rack.
+// racksOf counts replicas by rack. A broker without a rack adds none, so it always counts like a rack that has one replica.
+// With fewer than two racks there is nothing to spread, and all counts are 0.
 func (l *load) racksOf(replicas []kafka.BrokerID) map[string]int {
+	if l.racks.Count() < 2 {
+		return nil
+	}
 	racks := map[string]int{}
 	for _, id := range replicas {
 		racks[l.broker(id).rack]++
 	}
+	racks[""] = 1
 	return racks
 }
 

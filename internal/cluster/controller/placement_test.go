@@ -76,3 +76,24 @@ func TestPlacement_OnlyItsOwnChoiceIsMarkedAsNarrow(t *testing.T) {
 		}
 	}
 }
+
+func TestPlacement_ABrokerWithoutARackAddsNone(t *testing.T) {
+	for racks, want := range map[string]struct {
+		known    int // the racks of each partition
+		narrowed bool
+	}{"abcabc": {3, false}, "abab": {2, true}, "aaa": {1, true}} {
+		w := worldOfRacks(t, racks)
+		w.join(registration(len(racks)+1, 1))
+		w.mustDo(create(topic("t", 12, 3)))
+		for _, p := range w.image.TopicByName("t").Partitions {
+			known := map[string]bool{}
+			for _, id := range p.Replicas {
+				known[w.image.Broker(id).Rack] = true
+			}
+			delete(known, "")
+			if len(known) != want.known || p.Narrowed != want.narrowed {
+				t.Errorf("racks %s and a broker without one: %s is in %d racks, want %+v", racks, p, len(known), want)
+			}
+		}
+	}
+}

@@ -11,6 +11,12 @@ var (
 		Lines:   []string{"rack ... is down", "the brokers that are down are all in rack"},
 		Meaning: "Several brokers of one rack are unavailable, so they probably share a cause.",
 		Remedy:  "Check the rack's power and network before you replace a broker."})
+	RackMissing = brokers.declare(Kind{Code: "rack-missing", Severity: Warning, Check: "broker rack", IsClusterWide: true,
+		Meaning: "A broker has no `broker.rack`, although others have one. It gets few replicas, or none.",
+		Remedy:  "Set it, and restart the broker."})
+	RackStopsWrites = brokers.declare(Kind{Code: "rack-stops-writes", Severity: Warning, Check: "racks", IsClusterWide: true,
+		Meaning: "One rack's failure would stop writes that [a better layout](../guide/zones.md#if-health-warns) would keep going.",
+		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set auto` for votes."})
 	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem, Lines: []string{"broker ... is running, but fenced"},
 		Meaning: "This is normal during a start. If it lasts, the process or disk hangs, or the controller is unreachable.",
 		Remedy:  "Read `/readyz` and the log, then restart the broker."})

@@ -21,6 +21,7 @@
 //	absent.go           brokers that are in an ISR but currently store nothing
 //	health.go           whether a cluster is healthy
 //	racks.go            outages that affect several brokers of one rack
+//	rack_layout.go      replicas and votes that one rack's failure would take, and brokers without a rack
 //	summary.go          one message for all topics that have the same problem
 //	by_cause.go         one line for each cause, with its effects on partitions
 //	connections.go      connection limits, and brokers that answer only other brokers

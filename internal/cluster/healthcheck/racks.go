@@ -8,6 +8,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
+// WithRacks returns the ids, together with those of all brokers and controllers in the racks, sorted.
+func (c *Cluster) WithRacks(ids []kafka.BrokerID, racks []string) []kafka.BrokerID {
+	var inside []kafka.BrokerID
+	for _, b := range c.Brokers {
+		if slices.Contains(racks, b.Rack) {
+			inside = append(inside, b.ID)
+		}
+	}
+	return union(ids, inside)
+}
+
 // racks adds a problem for each rack that probably explains the outages of several brokers: all of its brokers are
 // unavailable, or all unavailable brokers are in it. A rack that holds the whole cluster explains nothing.
 func (h *Health) racks(brokers []Broker) {

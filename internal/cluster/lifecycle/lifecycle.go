@@ -92,7 +92,9 @@ type Options struct {
 	// StaleDNS returns the evidence that the name of a broker, which may be this one, has an outdated DNS answer, or
 	// "". It may wait for the DNS. If it is nil, names are not examined.
 	StaleDNS func(context.Context, kafka.BrokerID) string
-	Faults   Faults
+	// VoterGone is how long a voter may be away before another member gets its vote; 0: five minutes.
+	VoterGone time.Duration
+	Faults    Faults
 }
 
 // Lifecycle is one broker's part in its cluster.

@@ -42,7 +42,8 @@ func (l *Lifecycle) changeVoters(ctx context.Context, image *meta.Image) {
 	gone := func(id kafka.BrokerID) bool {
 		var unheard time.Duration
 		l.sessions.with(func(s *Sessions) { unheard = s.Unheard(id, now) })
-		return unheard > voterGone && now.Sub(l.o.Quorum.Heard(id)) > voterGone
+		limit := cmp.Or(l.o.VoterGone, voterGone)
+		return unheard > limit && now.Sub(l.o.Quorum.Heard(id)) > limit
 	}
 	var want []quorum.Voter
 	// The names come from the metadata itself: the settings of this broker may be behind it.

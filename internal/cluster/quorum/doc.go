@@ -50,6 +50,7 @@
 //
 //	quorum.go     Quorum: Open, Subscribe, Image, Receive, LeaderDead, Close
 //	submit.go     Submit: here, or forwarded; what is tried again
+//	await_founders.go  new partitions wait for the founders of a new cluster
 //	run.go        the loop; the observer's loop
 //	step.go       the same without a goroutine, for simulations
 //	core.go       one step at a time: tick, message, proposals, Ready

@@ -90,6 +90,7 @@ const (
 type Quorum struct {
 	o        *Options
 	core     *core // the loop's
+	opened   time.Time
 	role     atomic.Pointer[role]
 	heard    sync.Map // kafka.BrokerID to time.Time
 	pursuits sync.Map // kafka.BrokerID to pursuit
@@ -129,6 +130,7 @@ func Open(o Options) (*Quorum, error) {
 	}
 	q := &Quorum{o: &o, core: c, submits: make(chan *submission, submissionsMax), messages: make(chan mail, messagesMax),
 		calls: make(chan func(*core), callsMax), stop: make(chan struct{}), stopped: make(chan struct{}), observed: make(chan struct{})}
+	q.opened = o.Env.Clock.Now()
 	q.image.Store(c.image)
 	q.role.Store(&role{leader: kafka.NoBroker, over: make(chan struct{})})
 	q.look()

@@ -137,6 +137,7 @@ func (q *Quorum) pause(ctx context.Context, d time.Duration) {
 
 // submitHere has this member decide. While no leader is known it waits.
 func (q *Quorum) submitHere(ctx context.Context, command controller.Command) (controller.Reply, error) {
+	q.awaitFounders(ctx, command)
 	s := newSubmission(command)
 	s.ctx = ctx
 	select {

@@ -326,10 +326,10 @@ func (l *layout) mayReplace(p *plannedPartition, from, to *host) bool {
 	return (l.relieves || p.keepsLeaderRack(from, to)) && !p.tooLarge && !returns
 }
 
-// worsensRackSpread reports whether moving the replica from `from` to `to` would make more replicas of the
+// worsensRackSpread reports whether moving the replica from `from` to `to` could make more replicas of the
 // partition share a rack.
 func worsensRackSpread(p *plannedPartition, from, to *host) bool {
-	return to.rack != from.rack && countInRack(p.to, to) > countInRack(p.to, from)
+	return to.rack != from.rack && rackCost(p.to, to) > rackCost(p.to, from)
 }
 
 // resort restores the order of the brokers by load after a move. It uses insertion sort, because only two brokers

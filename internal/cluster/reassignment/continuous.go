@@ -178,6 +178,9 @@ func (c *Continuous) needs(l *layout, isMoving bool) (list []need) {
 	if isMoving || len(c.pending) > 0 {
 		return list
 	}
+	if l.hasNarrowPartition() {
+		list = append(list, need{kind: needRacks, reason: "some partitions have more replicas in one rack than they need to"})
+	}
 	if l.hasMisplacedLeader() {
 		list = append(list, need{kind: needLeaderRacks, reason: "some preferred leaders are outside their topic's leader.racks"})
 	}
@@ -231,7 +234,7 @@ func (c *Continuous) layoutFor(n need, in Input) *layout {
 		in.Traffic = c.history.traffic()
 	}
 	in.Arrived = map[Replica]bool{}
-	if n.kind != needReview { // The new replicas are what a review corrects.
+	if n.kind != needReview && n.kind != needRacks { // A review corrects the new replicas, and racks cannot wait for a window.
 		for r := range c.arrived {
 			in.Arrived[r] = true
 		}

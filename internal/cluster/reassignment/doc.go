@@ -30,7 +30,8 @@
 //     nearby broker on the placement ring (package placementring).
 //  11. A balance takes a preferred leader out of its topic's leader.racks only to relieve a full disk.
 //  12. Continuous balancing stays within its budget, moves no excluded topic, and for seven windows returns no
-//     replica to a broker that gave it up.
+//     replica to a broker that gave it up, except to spread it over the racks.
+//  13. A broker without a rack adds no rack to a partition. A partition that gets a replica there is marked as narrowed.
 //
 // # File map
 //
@@ -38,7 +39,7 @@
 //	layout.go           the planner's model of brokers and partitions
 //	vacate.go           moving replicas off drained and dead brokers
 //	full_disks.go       moving replicas off full disks
-//	racks.go            spreading partitions over more racks
+//	racks.go            spreading partitions over the racks
 //	balance.go          the steps of a balance; balancing by bytes or by count
 //	topic_spread.go     spreading each topic evenly, where no traffic is known
 //	traffic.go          traffic figures and hot partitions

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/placementring"
+	"holdfast/internal/cluster/rackspread"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -38,7 +39,7 @@ const (
 
 type host struct {
 	id       kafka.BrokerID
-	rack     int    // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
+	rack     int    // rack identifies the broker's rack. It is noRack if the broker has none, or the cluster has only one.
 	rackName string // rackName is the broker's own broker.rack.
 	index    int    // index is the broker's position in layout.hosts.
 	state    hostState
@@ -164,6 +165,7 @@ type layout struct {
 	ring  placementring.Ring
 	hosts []*host // hosts is sorted by broker id.
 	byID  map[kafka.BrokerID]*host
+	racks rackspread.Racks // racks holds the racks of all brokers.
 	parts []plannedPartition
 	// sizes holds the size of each replica, but only for partitions that are being reassigned or have out-of-sync
 	// replicas.
@@ -238,14 +240,14 @@ func (l *layout) setScales() {
 
 func newHosts(in Input) (hosts []*host) {
 	brokers := in.Image.Hosts()
-	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
+	hasRacks := rackspread.OfAll(in.Image).Count() > 1
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], state: hostStateOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
 		h.rackName, h.index, h.scale = b.Rack, len(hosts), 1
 		h.unreached = in.Image.BrokenPeerLinks().Of(b.ID)
 		h.noReport = h.disk == nil && in.Disks != nil
-		if racks {
-			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
+		if hasRacks && b.Rack != "" {
+			h.rack = 1 + slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })
 		}
 		if h.disk != nil {
 			h.used = h.disk.Used()
@@ -291,7 +293,7 @@ func hostStateOf(in Input, b *meta.Broker) hostState {
 
 // emptyLayout returns a layout with the brokers but without partitions.
 func emptyLayout(in Input) *layout {
-	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}}
+	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}, racks: rackspread.OfAll(in.Image)}
 	for _, h := range l.hosts {
 		l.byID[h.id] = h
 	}
@@ -448,6 +450,7 @@ func (l *layout) replaceReplica(p *plannedPartition, n int, to *host, cause meta
 		to.incoming += p.size
 	}
 	p.to[n], p.cause = to, cmp.Or(p.cause, cause)
+	p.narrowed = p.narrowed || to.rackName == "" && l.racks.Count() > 0
 }
 
 // assign adds (sign 1) or removes (sign -1) a replica of the partition, its leadership, or both in the broker's totals.
@@ -461,26 +464,6 @@ func (h *host) assign(p *plannedPartition, sign int, replica, leader bool) {
 	}
 	p.ofTopic.count(h, int32(sign), replica, leader)
 	h.carry(p, int64(sign), replica, leader)
-}
-
-// racksOf returns the number of distinct racks among the brokers.
-func racksOf(hosts []*host) (n int) {
-	for i, h := range hosts {
-		if !slices.ContainsFunc(hosts[:i], func(x *host) bool { return x.rack == h.rack }) {
-			n++
-		}
-	}
-	return n
-}
-
-// countInRack returns how many of `hosts` are in the same rack as the broker `of`, not counting that broker itself.
-func countInRack(hosts []*host, of *host) (n int) {
-	for _, h := range hosts {
-		if h.rack == of.rack && h != of {
-			n++
-		}
-	}
-	return n
 }
 
 // isMovable reports whether a non-urgent move may be planned for the partition. The partition must have a leader,

@@ -21,6 +21,7 @@ type needKind uint8
 // The kinds from needShare on are met by a whole balance.
 const (
 	needRelief      needKind = iota + 1 // A disk is nearly full.
+	needRacks                           // A partition's replicas could be spread better over the racks.
 	needLeaderRacks                     // A preferred leader is outside its topic's leader.racks.
 	needShare                           // A broker has almost nothing, typically because it is new.
 	needEvenLoad                        // A large imbalance has lasted.
@@ -205,6 +206,14 @@ func (l *layout) fullDiskNeed() (n need, found bool) {
 	return need{}, false
 }
 
+// hasNarrowPartition reports whether a topic that is not excluded has a partition that could be spread better over the racks.
+func (l *layout) hasNarrowPartition() bool {
+	open := l.openRacks()
+	return slices.ContainsFunc(l.topics, func(t *topicLayout) bool {
+		return slices.ContainsFunc(t.parts, func(p plannedPartition) bool { return p.isNarrow(open) }) && !IsExcluded(t.parts[0].topic)
+	})
+}
+
 // hasMisplacedLeader reports whether a topic that is not excluded has a preferred leader outside its leader.racks,
 // although a broker in those racks is open.
 func (l *layout) hasMisplacedLeader() bool {
@@ -221,6 +230,9 @@ func (l *layout) planFor(n need) (helps bool) {
 	switch n.kind {
 	case needRelief:
 		l.relieve(l.openHosts(), l.in.Settings.MoveFill)
+		return true
+	case needRacks:
+		l.spread(true)
 		return true
 	case needLeaderRacks:
 		l.preferLeaderRacks()

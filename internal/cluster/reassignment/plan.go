@@ -201,7 +201,7 @@ func HasWork(in Input) bool {
 	}
 	racks := l.openRacks()
 	for t, p := range in.Image.Unsettled() {
-		if p.IsReassigning() || p.Narrowed && t.Deleted == nil && l.isNarrow(p.Replicas, racks) {
+		if p.IsReassigning() || p.Narrowed && t.Deleted == nil && racks.CanImprove(rackNames(l.hostsOf(p.Replicas))) {
 			return true
 		}
 	}

@@ -24,7 +24,7 @@ func (c *cluster) someSize() int64 {
 
 // storm applies random events to a random cluster during reassignments, and then runs until the cluster is stable.
 func (c *cluster) storm() {
-	racks := [][]string{{""}, {""}, {"a", "b"}, {"a", "b", "c"}, {"a", "b", "c", "d"}}[c.r.IntN(5)]
+	racks := [][]string{{""}, {""}, {"a", "b"}, {"a", "b", "c"}, {"a", "b", "c", "d"}, {"a", "b", "c", ""}}[c.r.IntN(6)]
 	grow := func() { c.add([]int64{ample, 2000 * mib, 500 * mib}[c.r.IntN(3)], racks[c.r.IntN(len(racks))]) }
 	fill := func() {
 		c.create(controller.NewTopic{Partitions: 1 + c.r.IntN(12), ReplicationFactor: []int{1, 2, 3, 3, 3}[c.r.IntN(5)]}, c.someSize)

@@ -54,7 +54,7 @@ func countMoving(image *meta.Image) (n int) {
 func (l *layout) isValidFor(in Input) bool {
 	was, is := l.in.Image, in.Image
 	isSame := func(a, b *host) bool {
-		return a.id == b.id && a.rack == b.rack && a.state == b.state && a.noReport == b.noReport && a.demoted == b.demoted &&
+		return a.id == b.id && a.rackName == b.rackName && a.state == b.state && a.noReport == b.noReport && a.demoted == b.demoted &&
 			a.isFull() == b.isFull() && slices.Equal(a.unreached, b.unreached) && was.Broker(a.id).IsLive() == is.Broker(b.id).IsLive()
 	}
 	if l.in.Continuous.Enabled != in.Continuous.Enabled || len(l.in.Continuous.Pending) < len(in.Continuous.Pending) {

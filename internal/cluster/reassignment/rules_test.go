@@ -19,12 +19,23 @@ func outside(list, others ids) ids {
 	return having(list, func(id kafka.BrokerID) bool { return !slices.Contains(others, id) })
 }
 
+// racks returns the number of racks that the brokers are known to be in, and at least 1.
 func (c *cluster) racks(brokers ids) int {
 	racks := map[string]bool{}
 	for _, id := range brokers {
 		racks[c.image.Broker(id).Rack] = true
 	}
-	return len(racks)
+	delete(racks, "")
+	return max(1, len(racks))
+}
+
+// pairsInOneRack counts the pairs of brokers that are known to share a rack.
+func (c *cluster) pairsInOneRack(brokers ids) (pairs int) {
+	for n, id := range brokers {
+		rack := c.image.Broker(id).Rack
+		pairs += len(having(brokers[:n], func(other kafka.BrokerID) bool { return rack != "" && c.image.Broker(other).Rack == rack }))
+	}
+	return pairs
 }
 
 // missed returns the brokers that are fenced and have replicas.
@@ -62,7 +73,7 @@ func (c *cluster) checkMove(m reassignment.Move) {
 		failf("the target %v has fewer racks: %s", m.To, p)
 	case replaces != (m.Cause == meta.ReassignReplace), m.Cause <= meta.ReassignDrain && len(having(goes, c.mustGo)) < max(1, len(goes)):
 		failf("%s takes it from %v, and nobody has asked for that: %s", m.Cause, goes, p)
-	case m.Cause == meta.ReassignSpread && (!p.Narrowed || c.racks(m.To) <= c.racks(was)):
+	case m.Cause == meta.ReassignSpread && (!p.Narrowed || c.racks(m.To) <= c.racks(was) && c.pairsInOneRack(m.To) >= c.pairsInOneRack(was)):
 		failf("the target %v restores no rack: %s", m.To, p)
 	case m.Cause == meta.ReassignBalance:
 		c.checkBalancing(m, goes)

@@ -99,7 +99,7 @@ func (l *layout) vacate(p *plannedPartition, plan *Plan) {
 		}
 		chosen = append(chosen, to[n])
 	}
-	narrows := racksOf(to) < racksOf(p.to)
+	narrows, crowds := racksOf(to) < racksOf(p.to), worstRackCost(to) > worstRackCost(p.to)
 	if narrows && cause != meta.ReassignReplace {
 		plan.Stuck = append(plan.Stuck, l.whyFewerRacks(to, stuck))
 		return
@@ -117,7 +117,7 @@ func (l *layout) vacate(p *plannedPartition, plan *Plan) {
 	if losesLeader {
 		l.chooseSuccessor(p)
 	}
-	p.narrowed = p.narrowed || narrows
+	p.narrowed = p.narrowed || narrows || crowds
 }
 
 // chooseSuccessor chooses the preferred leader of a partition whose preferred leader is being replaced: a replica in
@@ -136,8 +136,13 @@ func (l *layout) chooseSuccessor(p *plannedPartition) {
 
 // bestTarget returns the best broker with enough disk space for a new replica in addition to those on `chosen`, or
 // nil if there is none.
-func (l *layout) bestTarget(p *plannedPartition, chosen []*host, fill int) (best *host) {
-	for _, h := range l.hosts {
+func (l *layout) bestTarget(p *plannedPartition, chosen []*host, fill int) *host {
+	return l.bestOf(l.hosts, p, chosen, fill)
+}
+
+// bestOf is like bestTarget, but considers only the brokers `among`.
+func (l *layout) bestOf(among []*host, p *plannedPartition, chosen []*host, fill int) (best *host) {
+	for _, h := range among {
 		if !h.acceptsReplicas() || best != nil && !l.prefers(p, h, best, chosen) || slices.Contains(chosen, h) {
 			continue
 		}
@@ -154,7 +159,7 @@ func (l *layout) bestTarget(p *plannedPartition, chosen []*host, fill int) (best
 // of a balance.
 func (l *layout) prefers(p *plannedPartition, a, b *host, chosen []*host) bool {
 	if a.rack != b.rack {
-		if x, y := countInRack(chosen, a), countInRack(chosen, b); x != y {
+		if x, y := rackCost(chosen, a), rackCost(chosen, b); x != y {
 			return x < y
 		}
 	}
@@ -240,7 +245,7 @@ func (l *layout) whyFewerRacks(to []*host, s Stuck) Stuck {
 	s.Why = NoRack
 	for _, h := range l.hosts {
 		switch {
-		case countInRack(to, h) > 0 || slices.Contains(to, h):
+		case rackCost(to, h) > 0 || slices.Contains(to, h):
 		case h.mayAcceptLater():
 			s.Why, s.Broker = BrokerAway, h.id
 			return s

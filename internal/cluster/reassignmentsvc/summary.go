@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/rackspread"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
@@ -84,6 +85,8 @@ func adviceOn(in reassignment.Input, b *meta.Broker, hosts int) string {
 	case overdue && reassignment.MayBeCutOff(in.Image, b):
 		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
 			b.ID, clusterCommand("decommission", b.ID))
+	case b.Rack == "" && empty && rackspread.OfAll(in.Image).Count() > 1: // A balance may give it nothing, and health says why.
+		return ""
 	case b.IsLive() && empty && !in.Image.IsBalancing() && !in.Continuous.Enabled &&
 		in.Image.ReplicaCount()-in.Image.DeletedTotals().Replicas >= minReplicasForWarning*hosts:
 		return fmt.Sprintf("broker %d holds no replicas: `holdfast cluster balance` gives it its share", b.ID)

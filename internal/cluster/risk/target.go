@@ -59,6 +59,9 @@ func (a *assessment) target(p Partition, cause *finding.Kind) []kafka.BrokerID {
 func (m members) spread(wanted []kafka.BrokerID, count int) (chosen []kafka.BrokerID) {
 	hosts, machines, racks := map[string]int{}, map[string]int{}, map[string]int{}
 	onHostOf := func(id kafka.BrokerID) int { return max(hosts[m[id].Host], machines[m[id].Machine]) }
+	if len(m.where(func(x Member) bool { return x.Rack != "" })) > 0 {
+		racks[""] = 1 // A member without a rack adds none.
+	}
 	for left := slices.Clone(wanted); len(chosen) < count; {
 		if len(left) == 0 {
 			return nil

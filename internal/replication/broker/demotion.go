@@ -34,6 +34,10 @@ func isSecondRack(image *meta.Image, state meta.Partition, d *meta.Demotion) boo
 			racks = append(racks, b.Rack)
 		}
 	}
+	slices.Sort(racks)
 	racks = slices.Compact(racks)
+	if len(racks) > 1 && racks[0] == "" { // A broker without a rack adds none.
+		racks = racks[1:]
+	}
 	return len(racks) == 1 && racks[0] != image.Broker(d.Broker).Rack
 }
