@@ -38,9 +38,9 @@ func balancingSettings(w *world) []string {
 // must then correct the placement.
 func beginBalancing(w *world) func() {
 	// With two replicas, balancing copies data. But some faults are survivable only if every broker has everything.
-	b := &balancing{home: oneOf(w.dice("leader rack"), w.main.brokers...), replicas: brokersEach - 1}
+	b := &balancing{home: oneOf(w.dice("leader rack"), w.main.brokers...), replicas: replicasEach - 1}
 	if slices.ContainsFunc(w.plan.rounds, func(r round) bool { return r.faults[0].reach == whileWhole }) {
-		b.replicas = brokersEach
+		b.replicas = replicasEach
 	}
 	w.main.createReplicatedTopic(balancedTopic, 2, b.replicas, config.LeaderRacksKey, b.home.Host)
 	b.stream = w.main.streamOf(balancedTopic, 2)

@@ -27,7 +27,7 @@ const (
 	countVariable   = "HOLDFAST_WORLDS"
 	seedVariable    = "HOLDFAST_WORLDS_SEED"   // seed of the first world
 	repeatVariable  = "HOLDFAST_WORLDS_REPEAT" // how often each seed runs
-	withVariable    = "HOLDFAST_WORLDS_WITH"   // features and faults that every world must have
+	withVariable    = "HOLDFAST_WORLDS_WITH"   // features, faults and layouts that the worlds must have
 	forVariable     = "HOLDFAST_WORLDS_FOR"    // no new world starts after this duration
 	keepVariable    = "HOLDFAST_WORLDS_KEEP"   // "1" also keeps the traces of passing worlds
 	plantedVariable = "HOLDFAST_FAULT"
@@ -79,8 +79,8 @@ func campaignOfEnvironment(t *testing.T) *campaign {
 		repeats: int(number(cmp.Or(os.Getenv(repeatVariable), "1"))), with: listOf(os.Getenv(withVariable)),
 		planted: os.Getenv(plantedVariable), limit: limit, findingsMax: findingsMax}
 	for _, name := range c.with {
-		if !slices.Contains(allNames(), name) {
-			t.Fatalf("%s names %q; there are %s", withVariable, name, strings.Join(allNames(), ", "))
+		if !slices.Contains(allNames(), name) && !slices.Contains(allLayouts(), layout(name)) {
+			t.Fatalf("%s names %q; there are %s, and the layouts %v", withVariable, name, strings.Join(allNames(), ", "), allLayouts())
 		}
 	}
 	return c

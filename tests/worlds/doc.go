@@ -1,8 +1,8 @@
 // Package worlds tests real brokers with random combinations of features and faults. It contains only tests.
 //
-// A world is a cluster of three brokers in one testing/synctest bubble, with in-memory disks, network and clock.
+// A world is a cluster of three to nine brokers in one testing/synctest bubble, with in-memory disks, network and clock.
 // The clients are franz-go, and the simulated operator calls the packages under ops, as the CLI does. A seed
-// determines the plan: which features are used, which faults occur when, and what the operator does, cancels and
+// determines the plan: the shape of the cluster, which features are used, which faults occur when, and what the operator does, cancels and
 // repeats. The seed does not determine goroutine order, so each world runs in its own process, and a failing world
 // leaves a trace. docs/internals/worlds.md explains how to run the tests.
 //
@@ -12,6 +12,8 @@
 //  2. Whatever Holdfast reports as complete, equal, caught up, healthy or safe to stop proves to be so when the
 //     test tries it.
 //  3. After the faults have ended, all operations finish within two minutes, and the cluster is healthy.
+//  4. With three racks, writes, commits and reads survive the failure of any one. In other layouts, the doctor knows
+//     which writes stop.
 //
 // Each feature contributes a workload and a check. A feature never imitates anything that a broker does.
 //
@@ -21,6 +23,7 @@
 //	watchdog_test.go      ends the process of a world that loops or hangs
 //	planted_test.go       checks that the worlds detect deliberate bugs in the brokers
 //	plan_test.go          the tables of features and faults, and the plan that a seed selects from them
+//	shape_test.go         the brokers, dedicated controllers and racks that a seed selects
 //	world_test.go         runs one world from its start to its final checks; helpers to wait and to fail
 //	trace_test.go         the trace of a world
 //	site_test.go          a cluster and its clients
@@ -28,6 +31,7 @@
 //	stream_test.go        a topic under load, and the expected state of its records
 //	read_test.go          reads a whole partition
 //	faults_test.go        faults of machines, disks and the network
+//	racks_test.go         faults of whole racks, and the trial of each rack's failure
 //	recovery_test.go      faults that destroy replicas: a new disk, a forced recovery
 //	removed_test.go       fault: replicas are removed and added back
 //	verdicts_test.go      checks the results of health and can-stop

@@ -40,7 +40,7 @@ func powerCut(_ *world, b faultTarget) func() {
 func blackout(w *world, b faultTarget) func() {
 	w.note("all brokers lose power")
 	var all sync.WaitGroup
-	for _, each := range w.main.brokers {
+	for _, each := range w.main.members() {
 		seed := b.dice.Uint64()
 		all.Go(func() { each.PowerCut(seed) })
 	}
@@ -161,7 +161,7 @@ func delayMetadata(w *world, b faultTarget) func() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if m, err := w.main.admin.BrokerMetadata(ctx); err == nil && m.Controller > 0 {
-		controller = w.main.broker(int(m.Controller - 1))
+		controller = w.main.members()[m.Controller-1]
 	}
 	late := b.broker
 	if late == controller {

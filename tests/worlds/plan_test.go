@@ -13,6 +13,8 @@ import (
 type feature struct {
 	name  string
 	needs string // another feature that must be enabled too
+	// needsThree is true if the feature works only in the layout threeBrokers.
+	needsThree bool
 	// prepare runs before the brokers start, and returns broker settings as alternating keys and values.
 	prepare func(*world) []string
 	// begin starts the feature's load. The returned check runs after all faults and loads have ended, and calls
@@ -47,7 +49,7 @@ func features() []feature {
 		{name: "schemas", begin: beginSchemas},
 		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},
 		{name: "claims", needs: "backups", begin: beginClaims},
-		{name: "balancing", prepare: balancingSettings, begin: beginBalancing},
+		{name: "balancing", needsThree: true, prepare: balancingSettings, begin: beginBalancing},
 	}
 }
 
@@ -55,7 +57,9 @@ func features() []feature {
 type fault struct {
 	name  string
 	needs string // a feature that must be enabled too
-	reach reach
+	// needsThree is true if the fault works only in the layout threeBrokers.
+	needsThree bool
+	reach      reach
 	// noticed is how long `cluster health` may take to report the fault. 0 means that health need not report it.
 	noticed time.Duration
 	// survived is true if writes must continue during the fault, provided that it is the only one.
@@ -91,6 +95,8 @@ func faults() []fault {
 		{name: "stop", noticed: atOnce, strike: stop},
 		{name: "power-cut", noticed: atOnce, strike: powerCut},
 		{name: "blackout", reach: alone, noticed: atOnce, strike: blackout},
+		{name: "rack-kill", reach: alone, noticed: atOnce, longest: longOutage, strike: withNewTopic(killRack)},
+		{name: "rack-cut", reach: alone, noticed: soon, longest: longOutage, strike: withNewTopic(cutRack)},
 		{name: "failing-disk", noticed: soon, strike: failDisk},
 		{name: "slow-disk", strike: slowDisk},
 		{name: "hanging-disk", strike: hangDisk},
@@ -101,9 +107,9 @@ func faults() []fault {
 		{name: "late-metadata", strike: delayMetadata},
 		{name: "resets", strike: resetConnections},
 		{name: "new-disk", reach: whileWhole, strike: replaceDisk},
-		{name: "recovery", reach: whileWhole, strike: recoverFromOne},
+		{name: "recovery", needsThree: true, reach: whileWhole, strike: recoverFromOne},
 		{name: "altered-record", reach: whileWhole, strike: alterRecord},
-		{name: "removed-replicas", reach: whileWhole, strike: removeReplicas},
+		{name: "removed-replicas", needsThree: true, reach: whileWhole, strike: removeReplicas},
 		{name: "failing-store", needs: "backups", strike: failStore},
 		{name: "full-store", needs: "backups", strike: fillStore},
 		{name: "slow-store", needs: "backups", strike: slowStore},
@@ -112,7 +118,7 @@ func faults() []fault {
 		{name: "clone", needs: "backups", reach: alone, strike: cloneCluster},
 		{name: "stalled-store", needs: "backups", survived: true, longest: 20 * time.Second, strike: stallStore},
 		{name: "unsynced-store", needs: "tiering", reach: alone, strike: loseNewChunks},
-		{name: "stale-replica", needs: "tiering", reach: whileWhole, strike: recoverStaleReplica},
+		{name: "stale-replica", needs: "tiering", needsThree: true, reach: whileWhole, strike: recoverStaleReplica},
 		{name: "source-cut", needs: "standby", strike: cutSource},
 		{name: "source-power-cut", needs: "standby", strike: powerCutSource},
 		{name: "empty-answers", needs: "mirror", longest: 100 * time.Second, strike: emptyAnswers},
@@ -136,9 +142,10 @@ func allNames() (names []string) {
 	return names
 }
 
-// plan is the number of CPUs, the features and the fault rounds that a seed selects.
+// plan is the number of CPUs, the shape of the cluster, the features and the fault rounds that a seed selects.
 type plan struct {
 	cpus     int // cpus is the world's GOMAXPROCS, by which the brokers size their fetch sessions and workers.
+	shape    shape
 	features []feature
 	rounds   []round
 }
@@ -179,34 +186,48 @@ func between(dice *rand.Rand, least, most time.Duration) time.Duration {
 func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
 
 // drawPlan derives a plan from the seed. The features named in `with` are always included, and if `with` names
-// faults, every round has one of them.
+// faults, every round has one of them. If it names layouts, the cluster has one of them, and the plan has nothing that
+// needs another.
 func drawPlan(seed uint64, with []string) (p plan) {
 	p.cpus = oneOf(diceOf(seed, "cpus"), 2, 8, 32)
 	wanted := append([]string{features()[0].name}, with...)
+	layouts := slices.DeleteFunc(allLayouts(), func(l layout) bool { return !slices.Contains(with, string(l)) })
+	if len(layouts) == 0 {
+		layouts = allLayouts()
+	}
+	mayNeedThree, needsThree := slices.Contains(layouts, threeBrokers), false
+	possible := slices.DeleteFunc(faults(), func(f fault) bool { return f.needsThree && !mayNeedThree })
 	dice := diceOf(seed, "rounds")
 	for range roundsEach {
-		r := drawRound(dice, with)
+		r := drawRound(dice, possible, with)
 		p.rounds = append(p.rounds, r)
 		for _, f := range r.faults {
-			wanted = append(wanted, f.needs)
+			wanted, needsThree = append(wanted, f.needs), needsThree || f.needsThree
 		}
 	}
 	for _, f := range slices.Backward(features()) {
-		if slices.Contains(wanted, f.name) || diceOf(seed, f.name).IntN(featureOneIn) == 0 {
-			wanted = append(wanted, f.needs)
+		if (mayNeedThree || !f.needsThree) && (slices.Contains(wanted, f.name) || diceOf(seed, f.name).IntN(featureOneIn) == 0) {
+			wanted, needsThree = append(wanted, f.needs), needsThree || f.needsThree
 			p.features = slices.Insert(p.features, 0, f)
 		}
+	}
+	if needsThree {
+		layouts = []layout{threeBrokers}
+	}
+	p.shape = drawShape(diceOf(seed, "shape"), layouts)
+	for i := range p.rounds {
+		p.rounds[i].brokers = dice.Perm(len(p.shape.brokers))
 	}
 	return p
 }
 
-func drawRound(dice *rand.Rand, with []string) round {
-	first, second := oneOf(dice, faults()...), oneOf(dice, faults()...)
-	if forced := slices.DeleteFunc(faults(), func(f fault) bool { return !slices.Contains(with, f.name) }); len(forced) > 0 {
+func drawRound(dice *rand.Rand, possible []fault, with []string) round {
+	first, second := oneOf(dice, possible...), oneOf(dice, possible...)
+	if forced := slices.DeleteFunc(slices.Clone(possible), func(f fault) bool { return !slices.Contains(with, f.name) }); len(forced) > 0 {
 		first = oneOf(dice, forced...)
 	}
 	r := round{pause: between(dice, 0, 3*time.Second), lasts: between(dice, 0, 6*time.Second), faults: []fault{first},
-		brokers: dice.Perm(brokersEach), asks: oneOf(dice, never, during, after)}
+		asks: oneOf(dice, never, during, after)}
 	if first.reach == withAnother && second.reach == withAnother && first.name != second.name {
 		r.faults = append(r.faults, second)
 	}
@@ -223,7 +244,7 @@ func drawRound(dice *rand.Rand, with []string) round {
 
 func (p plan) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d CPUs; features:", p.cpus)
+	fmt.Fprintf(&b, "%d CPUs; %s; features:", p.cpus, p.shape)
 	for _, f := range p.features {
 		b.WriteString(" " + f.name)
 	}

@@ -43,7 +43,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"no-fsync", "blackout", "data directory|record"},
 	} {
 		t.Run(plant.name, func(t *testing.T) {
-			c := &campaign{first: 1, count: 150, repeats: 1, with: listOf(plant.with), planted: plant.name}
+			c := &campaign{first: 1, count: 150, repeats: 1, with: append(listOf(plant.with), string(threeBrokers)), planted: plant.name}
 			wanted := regexp.MustCompile(plant.finding)
 			isWanted := func(f finding) bool { return wanted.MatchString(f.text) }
 			for !slices.ContainsFunc(c.findings, isWanted) {

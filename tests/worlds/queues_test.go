@@ -34,7 +34,7 @@ type queue struct {
 // beginQueues runs one long-lived share group and keeps creating new ones, whose first consumer joins as soon as
 // the group's configs are confirmed.
 func beginQueues(w *world) func() {
-	s := w.lasting("jobs", brokersEach)
+	s := w.lasting("jobs", replicasEach)
 	w.main.createTopic(deadLetters, 1, config.DeadLettersKey, "true")
 	s.writeRecords(3, w.dice("backlog"))
 	s.load()

@@ -32,7 +32,7 @@ const (
 )
 
 var (
-	partitionsOf = map[string]int32{tasksTopic: brokersEach, bookingsTopic: 1}
+	partitionsOf = map[string]int32{tasksTopic: replicasEach, bookingsTopic: 1}
 	letterTopics = []string{"dlq.first", "dlq.second"}
 )
 

@@ -137,7 +137,7 @@ func (t typed) checkIDs(at *site, c claim) {
 // restore the topic meanwhile.
 func beginSchemas(w *world) func() {
 	t, restores := w.main.newTyped("typed"), 0
-	for i := range brokersEach { // Use several writers, so that the others continue while one waits for an isolated broker.
+	for i := range replicasEach { // Use several writers, so that the others continue while one waits for an isolated broker.
 		w.tasks.Go(func() { t.writeUntil(w.loading, w.dice(fmt.Sprint("schemas ", i))) })
 	}
 	w.repeat("unregistered ids", 4*time.Second, func(*rand.Rand) { w.record("an unregistered id: %v", t.writeUnregistered(w.loading)) })
@@ -239,7 +239,7 @@ func beginSchemaStandby(w *world) func() {
 			w.during(func(ctx context.Context) { t.writeUntil(ctx, w.dice("last schemas of the source")) }, func() {
 				<-time.After(between(dice, 0, 12*time.Second))
 				promise.since = (&copying{stream: &stream{w: w}, link: schemasLink}).safeSince(dice)
-				defer w.cut(hostsOf(w.source.brokers...), hostsOf(w.main.brokers...))()
+				defer w.cut(hostsOf(w.source.brokers...), hostsOf(w.main.members()...))()
 				promote(cutover.Promotion{Force: true})
 			})
 		}

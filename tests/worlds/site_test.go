@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	brokersEach = 3
-	dataDir     = "/data"
-	clientHost  = "client"
+	replicasEach = 3 // replicasEach is the replication factor of the main cluster.
+	dataDir      = "/data"
+	clientHost   = "client"
 )
 
 // usualSettings shorten the intervals that would otherwise be longer than a world.
@@ -36,52 +36,79 @@ var usualSettings = []string{"admin.listen", "", "super.users", "User:ANONYMOUS"
 
 // site is one cluster of a world. Only the goroutine that runs the fault rounds may modify its brokers.
 type site struct {
-	w         *world
-	brokers   []*broker
-	addresses []string
-	admin     *kadm.Client
-	raw       *kgo.Client // the client underlying admin
-	login     []kgo.Opt   // how clients log in at the addresses, if they must
+	w           *world
+	brokers     []*broker
+	controllers []*broker // controllers holds the dedicated controllers.
+	addresses   []string  // addresses holds those of the brokers.
+	admin       *kadm.Client
+	raw         *kgo.Client // the client underlying admin
+	login       []kgo.Opt   // how clients log in at the addresses, if they must
 }
 
 type broker struct {
 	flock.Machine
-	id kafka.BrokerID
+	id       kafka.BrokerID
+	rack     string // rack is where the broker stands, even if it lacks broker.rack.
+	settings []string
 }
 
-// newSite creates a cluster without starting it. `settings` are alternating keys and values.
+// newSite creates a cluster without racks, and does not start it. `settings` are alternating keys and values.
 func (w *world) newSite(name string, size int, settings ...string) *site {
-	s, secret := &site{w: w}, auth.NewSecret(w.ground.Rand)
-	for i := range size {
-		s.addresses = append(s.addresses, fmt.Sprintf("%s%d:9092", name, i+1))
+	return w.newShapedSite(name, shapeWithoutRacks(size), settings...)
+}
+
+func (w *world) newShapedSite(name string, shape shape, settings ...string) *site {
+	s, secret, racks := &site{w: w}, auth.NewSecret(w.ground.Rand), slices.Concat(shape.brokers, shape.controllers)
+	var addresses []string
+	for i := range racks {
+		addresses = append(addresses, fmt.Sprintf("%s%d:9092", name, i+1))
 	}
-	for i, address := range s.addresses {
-		b := &broker{id: kafka.BrokerID(i + 1)}
+	s.addresses = addresses[:len(shape.brokers)]
+	for i, address := range addresses {
+		b := &broker{id: kafka.BrokerID(i + 1), rack: racks[i]}
 		b.Host, _, _ = strings.Cut(address, ":")
 		w.giveNewDisk(b)
-		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ","),
+		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(addresses, ","),
 			"schema.registry.listen", b.Host + registryPort}
 		if slices.Contains(settings, "GSSAPI") {
 			own = append(own, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://"+b.Host+kerberosPort)
 		}
-		if w.hasRacks {
+		b.Options = node.Options{DataDir: dataDir, Version: "test", Secret: secret, Log: w.logOf(b.Host), Faults: w.planted}
+		switch {
+		case w.hasRacks:
 			own = append(own, "broker.rack", b.Host)
+		case b.rack != "" && i+1 != shape.unnamed:
+			own = append(own, "broker.rack", b.rack)
 		}
-		sources := config.Sources{Hostname: b.Host}
-		for pair := range slices.Chunk(slices.Concat(own, usualSettings, settings), 2) {
-			sources.Flags = append(sources.Flags, config.Setting{Key: pair[0], Value: pair[1], Origin: "test"})
+		if shape.layout != threeBrokers {
+			b.Options.VoterGone = replacedAfter
 		}
-		loaded, _, err := config.Load(sources)
-		w.must(err)
-		b.Options = node.Options{Config: loaded, DataDir: dataDir, Version: "test", Secret: secret, Log: w.logOf(b.Host), Faults: w.planted}
 		if w.store != nil {
 			b.Options.Mounts = w.store
 		}
-		s.brokers = append(s.brokers, b)
+		if i < len(shape.brokers) {
+			s.brokers = append(s.brokers, b)
+		} else {
+			own = append(own, "process.roles", "controller")
+			s.controllers = append(s.controllers, b)
+		}
+		b.configure(w, slices.Concat(own, usualSettings, settings)...)
 	}
 	s.raw = s.client()
 	s.admin = kadm.NewClient(s.raw)
 	return s
+}
+
+// configure adds settings, as alternating keys and values, for the broker's next start.
+func (b *broker) configure(w *world, settings ...string) {
+	b.settings = append(b.settings, settings...)
+	sources := config.Sources{Hostname: b.Host}
+	for pair := range slices.Chunk(b.settings, 2) {
+		sources.Flags = append(sources.Flags, config.Setting{Key: pair[0], Value: pair[1], Origin: "test"})
+	}
+	loaded, _, err := config.Load(sources)
+	w.must(err)
+	b.Options.Config = loaded
 }
 
 func (w *world) giveNewDisk(b *broker) {
@@ -97,9 +124,12 @@ func (w *world) giveNewDisk(b *broker) {
 
 func (s *site) broker(index int) *broker { return s.brokers[index%len(s.brokers)] }
 
-// others returns all brokers except b.
+// members returns the brokers and the dedicated controllers.
+func (s *site) members() []*broker { return slices.Concat(s.brokers, s.controllers) }
+
+// others returns all members except b.
 func (s *site) others(b *broker) []*broker {
-	return slices.DeleteFunc(slices.Clone(s.brokers), func(other *broker) bool { return other == b })
+	return slices.DeleteFunc(s.members(), func(other *broker) bool { return other == b })
 }
 
 func (s *site) start() {
@@ -110,14 +140,14 @@ func (s *site) start() {
 // startMissing restarts the brokers that a fault has stopped.
 func (s *site) startMissing() {
 	s.checkProcesses()
-	for _, b := range s.brokers {
+	for _, b := range s.members() {
 		b.Start()
 	}
 }
 
 // checkProcesses fails the world if a broker has exited by itself or could not start.
 func (s *site) checkProcesses() {
-	for _, b := range s.brokers {
+	for _, b := range s.members() {
 		if _, err := b.Node(); err != nil && !errors.Is(err, flock.ErrDown) && !errors.Is(err, flock.ErrStarting) {
 			s.w.fail("%s does not run: %v", b.Host, err)
 		}
@@ -127,7 +157,7 @@ func (s *site) checkProcesses() {
 func (s *site) stop() {
 	s.raw.Close()
 	var all sync.WaitGroup
-	for _, b := range s.brokers {
+	for _, b := range s.members() {
 		all.Go(func() {
 			if err := b.Stop(); err != nil {
 				s.w.fail("%s does not stop in order: %v", b.Host, err)
@@ -162,10 +192,12 @@ func (s *site) producer(opts ...kgo.Opt) (c *kgo.Client) {
 	return c
 }
 
-// createTopic creates a topic with a replica on every broker. `settings` are alternating keys and values.
+// createTopic creates a topic with three replicas, or one on every broker. `settings` are alternating keys and values.
 func (s *site) createTopic(name string, partitions int32, settings ...string) {
-	s.createReplicatedTopic(name, partitions, len(s.brokers), settings...)
+	s.createReplicatedTopic(name, partitions, s.replicas(), settings...)
 }
+
+func (s *site) replicas() int { return min(len(s.brokers), replicasEach) }
 
 func (s *site) createReplicatedTopic(name string, partitions int32, replicas int, settings ...string) {
 	configs := map[string]*string{}
@@ -181,12 +213,12 @@ func (s *site) createReplicatedTopic(name string, partitions int32, replicas int
 	})
 }
 
-// awaitInSync waits until every broker is running, is a caught-up voter, and is in the ISR of every partition.
+// awaitInSync waits until every member is running, every voter has caught up, and every replica is in sync.
 func (s *site) awaitInSync() {
 	s.w.insist("every broker has everything", func(ctx context.Context) error {
 		s.startMissing()
 		var directories []kafka.DirectoryID
-		for _, b := range s.brokers {
+		for _, b := range s.members() {
 			n, err := b.Node()
 			if err != nil {
 				return fmt.Errorf("%s: %w", b.Host, err)
@@ -214,11 +246,12 @@ func (s *site) checkVoters(ctx context.Context, directories []kafka.DirectoryID)
 		return errors.Join(errors.New("nobody names the voters"), err)
 	}
 	quorum := answer.Topics[0].Partitions[0]
-	for i, directory := range directories {
-		if !slices.ContainsFunc(quorum.CurrentVoters, func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
-			return kafka.DirectoryID(v.ReplicaDirectoryID) == directory && v.LogEndOffset >= quorum.HighWatermark
-		}) {
-			return fmt.Errorf("%s is no voter that has caught up", s.brokers[i].Host)
+	if len(quorum.CurrentVoters) < s.replicas() {
+		return fmt.Errorf("only %d members vote", len(quorum.CurrentVoters))
+	}
+	for _, v := range quorum.CurrentVoters {
+		if !slices.Contains(directories, kafka.DirectoryID(v.ReplicaDirectoryID)) || v.LogEndOffset < quorum.HighWatermark {
+			return fmt.Errorf("member %d is no voter that has caught up", v.ReplicaID)
 		}
 	}
 	return nil
@@ -238,7 +271,7 @@ func (s *site) checkInSync(ctx context.Context, b *broker) error {
 	}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
-			replicas := len(s.brokers)
+			replicas := max(s.replicas(), len(p.Replicas))
 			if *t.Topic == balancedTopic {
 				replicas = len(p.Replicas)
 			}

@@ -41,7 +41,7 @@ func linkTo(name string) func(*world) []string {
 }
 
 func cutSource(w *world, b faultTarget) func() {
-	return w.cut(hostsOf(w.source.brokers...), oneOf(b.dice, hostsOf(b.broker), hostsOf(w.main.brokers...)))
+	return w.cut(hostsOf(w.source.brokers...), oneOf(b.dice, hostsOf(b.broker), hostsOf(w.main.members()...)))
 }
 
 func powerCutSource(w *world, b faultTarget) func() {

@@ -100,7 +100,7 @@ func cloneCluster(w *world, b faultTarget) func() {
 	w.store.clones = append(w.store.clones, cloneLife{from: time.Now()})
 	elsewhere := env.NewTest(b.dice.Uint64())
 	var clones []*flock.Machine
-	for _, original := range w.main.brokers {
+	for _, original := range w.main.members() {
 		m := &flock.Machine{Host: original.Host, Ground: elsewhere.Host(original.Host, b.dice.Uint64()), Options: original.Options}
 		m.Ground.Disk = original.Ground.Disk.CrashClone(vfs.CrashOptions{Seed: b.dice.Uint64()})
 		m.Ground.FS = m.Ground.Disk

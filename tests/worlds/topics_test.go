@@ -19,7 +19,7 @@ import (
 const smallSegments = "4000"
 
 func beginWrites(w *world) func() {
-	w.main.createTopic(probes, brokersEach)
+	w.main.createTopic(probes, replicasEach)
 	s := w.lasting("orders", 2, "segment.bytes", oneOf(w.dice("segments"), smallSegments, "1000000"))
 	s.load()
 	s.follow()
@@ -140,15 +140,33 @@ func (w *world) lastingStreams() []*stream {
 	return slices.Clone(w.streams)
 }
 
-// elect makes a broker the preferred replica of all partitions and elects it as leader.
-func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) error {
-	order := []int32{int32(leader.id)}
-	for _, b := range s.site.others(leader) {
-		order = append(order, int32(b.id))
+// leadOrder returns the replicas with which a partition gets another preferred leader. If every broker can have a
+// replica, that is `leader`. Otherwise the replicas stay where they are, and the id of `leader` selects one of them.
+func (s *stream) leadOrder(ctx context.Context, partition int32, leader *broker) ([]int32, error) {
+	if s.w.plan.shape.layout == threeBrokers {
+		order := []int32{int32(leader.id)}
+		for _, b := range s.site.others(leader) {
+			order = append(order, int32(b.id))
+		}
+		return order, nil
 	}
+	t, err := s.site.describe(ctx, s.topic)
+	if err != nil || len(t.Partitions[partition].Replicas) != replicasEach {
+		return nil, errors.Join(errors.New("it is being reassigned, or is not known"), err)
+	}
+	sorted, first := slices.Sorted(slices.Values(t.Partitions[partition].Replicas)), int(leader.id)%replicasEach
+	return slices.Concat(sorted[first:], sorted[:first]), nil
+}
+
+// elect gives all partitions the preferred replica that leadOrder names, and elects it as leader.
+func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) error {
 	var assignments kadm.AlterPartitionAssignmentsReq
 	var all kadm.TopicsSet
 	for partition := range s.partitions {
+		order, err := s.leadOrder(ctx, partition, leader)
+		if err != nil {
+			return err
+		}
 		assignments.Assign(s.topic, partition, order)
 		all.Add(s.topic, partition)
 	}

@@ -121,7 +121,7 @@ func (u *upheavals) whileCut(things ...func()) {
 		mirrors[t.Name] = t.ID.String()
 	}
 	u.w.note("the fickle source is cut off")
-	heal := u.w.cut(hostsOf(u.brokers...), hostsOf(u.w.main.brokers...))
+	heal := u.w.cut(hostsOf(u.brokers...), hostsOf(u.w.main.members()...))
 	<-time.After(6 * time.Second) // A fetch that is still waiting at the source would get the next record.
 	u.hiddenFrom = mirrors
 	for _, happen := range things {

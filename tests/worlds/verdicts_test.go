@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// probes is a topic that initially has one partition led by each broker.
+	// probes is a topic that initially has a different leader for each partition.
 	probes = "probes"
 	// resumesWithin is the time within which a cluster that was reported healthy must accept a write and a metadata
 	// change.
@@ -37,7 +37,7 @@ func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
 		w.demandService("a connected majority remains during " + lasting[0].name)
 		w.tried("writes beside a broken link")
 	}
-	w.askCanStop(oneOf(dice, w.main.brokers...), dice)
+	w.askCanStop(oneOf(dice, w.main.members()...), dice)
 }
 
 // judgeHealth runs the health check. If the cluster is unhealthy, it returns the reasons as an error.
@@ -136,12 +136,12 @@ func (w *world) demandService(said string) {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), resumesWithin)
 	defer cancel()
-	written := make(chan error, brokersEach)
-	for partition := range int32(brokersEach) {
+	written := make(chan error, replicasEach)
+	for partition := range int32(replicasEach) {
 		large := &kgo.Record{Topic: probes, Partition: partition, Value: make([]byte, 2*smallMTU)}
 		c.Produce(ctx, large, func(_ *kgo.Record, err error) { written <- err })
 	}
-	for range brokersEach {
+	for range replicasEach {
 		var err error
 		select {
 		case err = <-written:

@@ -49,9 +49,10 @@ type world struct {
 	mark *bookmark // nil without groups
 
 	// loading is cancelled after the last fault. Each task then finishes its current step.
-	loading context.Context
-	tasks   sync.WaitGroup
-	sending chan struct{} // sending signals to a goroutine that is waiting at that moment that a record is being sent.
+	loading   context.Context
+	tasks     sync.WaitGroup
+	creations sync.WaitGroup // creations holds the topics that faults are creating.
+	sending   chan struct{}  // sending signals to a goroutine that is waiting at that moment that a record is being sent.
 
 	mu        sync.Mutex
 	calmSince time.Time // when the last fault ended; zero during a fault
@@ -110,8 +111,15 @@ func (w *world) run(p plan) {
 			settings = append(settings, f.prepare(w)...)
 		}
 	}
-	w.main = w.newSite("broker", brokersEach, settings...)
-	w.main.start()
+	if p.shape.layout != threeBrokers {
+		settings = append(settings, rackSettings()...)
+	}
+	w.main = w.newShapedSite("broker", p.shape, settings...)
+	tryRacks := nothing
+	if w.main.startMissing(); p.shape.layout != threeBrokers {
+		tryRacks = w.beginRackTrial().run // Its topic is created in the cluster's first seconds.
+	}
+	w.main.awaitInSync()
 
 	var endLoads context.CancelFunc
 	w.loading, endLoads = context.WithCancel(context.Background())
@@ -122,12 +130,14 @@ func (w *world) run(p plan) {
 	for i, r := range p.rounds {
 		w.play(r, w.dice(fmt.Sprint("round ", i)))
 	}
+	w.creations.Wait()
 	w.main.awaitInSync()
+	tryRacks()
 	w.note("the loads end")
 	endLoads()
 	w.tasks.Wait()
 
-	w.handLeadershipsTo(w.main.broker(w.dice("last leader").IntN(brokersEach)))
+	w.handLeadershipsTo(w.main.broker(w.dice("last leader").IntN(replicasEach)))
 	for i, judge := range judges {
 		w.note("the judge of %s begins", p.features[i].name)
 		judge()
