@@ -26,6 +26,7 @@ const (
 	tagPrincipal  = 10_000 // in a member metadata record: the member's principal
 	tagUserGroups = 10_001 // in a member metadata record: the groups in the member's token
 	tagEpochs     = 10_000 // in an assignment record: the epoch of each partition of a topic
+	tagOwned      = 10_001 // in an assignment record: the member has reported owning the partitions that it must revoke
 )
 
 // These are Kafka's member states in an assignment record. Holdfast writes the state but ignores it on replay.
@@ -185,7 +186,12 @@ func (n groupName) assignmentRecord(id string, h *currentAssignment) effect.Reco
 	dst := bin.AppendInt16(make([]byte, 0, 64+8*len(h.assigned)), version)
 	dst = bin.AppendInt8(bin.AppendInt32(bin.AppendInt32(dst, epoch), previous), state)
 	dst = appendGrants(appendGrants(dst, h.assigned), h.revoking)
-	return effect.Record{Key: n.key(keyAssignment, id), Value: bin.AppendUvarint(dst, 0)}
+	if h.ownedRevoking {
+		dst = appendTag(bin.AppendUvarint(dst, 1), tagOwned, []byte{1})
+	} else {
+		dst = bin.AppendUvarint(dst, 0)
+	}
+	return effect.Record{Key: n.key(keyAssignment, id), Value: dst}
 }
 
 func appendNumberList(dst []byte, numbers []int32, compact bool) []byte {
@@ -227,7 +233,13 @@ func readCurrentAssignment(r *bin.Reader) *currentAssignment {
 	r.Int8()
 	h.assigned = readGrants(r, h.epoch)
 	h.revoking = readGrants(r, h.epoch)
-	r.SkipTags()
+	readTags(r, func(tag int64) bool {
+		if tag != tagOwned {
+			return false
+		}
+		h.ownedRevoking = r.Int8() != 0
+		return true
+	})
 	return h
 }
 

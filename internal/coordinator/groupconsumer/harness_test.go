@@ -151,7 +151,7 @@ func dump(g *Group) string {
 		if h.leftForRestart {
 			h.previous = 0
 		}
-		fmt.Fprintln(&b, m.id, m.profile, h.epoch, h.previous, h.leftForRestart)
+		fmt.Fprintln(&b, m.id, m.profile, h.epoch, h.previous, h.leftForRestart, h.ownedRevoking)
 		for _, held := range slices.Concat(h.assigned, []grant{{}}, h.revoking) {
 			fmt.Fprint(&b, nameOf(held.TopicID), int(held.Partition), held.epoch, ";")
 		}

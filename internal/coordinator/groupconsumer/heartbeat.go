@@ -83,7 +83,7 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 		return nil
 	}
 	next := *m
-	next.leftForRestart, next.revoking, next.revokeBy = true, nil, 0
+	next.leftForRestart, next.revoking, next.ownedRevoking, next.revokeBy = true, nil, false, 0
 	// If the member has already left for a restart, this request is a retry after a lost reply. Write the record
 	// again, so that this reply also waits for a commit.
 	if m.leftForRestart {
@@ -105,9 +105,10 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
 	report := r.report
-	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition.
+	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition. It
+	// cannot be one from before the member got its partitions if the member has since reported owning them.
 	reportedBefore := report.fingerprint() == m.reported || m.reported == 0
-	report.repeated = report.present && r.q.RebalanceTimeoutMillis >= 0 && reportedBefore
+	report.repeated = report.present && r.q.RebalanceTimeoutMillis >= 0 && reportedBefore && !m.ownedRevoking
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}

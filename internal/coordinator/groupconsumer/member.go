@@ -62,10 +62,13 @@ type currentAssignment struct {
 	leftForRestart bool // true for a static member that has left with epoch -2
 	assigned       []grant
 	revoking       []grant // revoking lists the partitions that the member was asked to revoke and has not yet reported as revoked.
+	// ownedRevoking is true if the member has reported owning all partitions in `revoking`. A report that omits them is
+	// then a release, also for a coordinator that has not seen the earlier report.
+	ownedRevoking bool
 }
 
 func (h *currentAssignment) equal(o *currentAssignment) bool {
-	return h.epoch == o.epoch && h.previous == o.previous && h.leftForRestart == o.leftForRestart &&
+	return h.epoch == o.epoch && h.previous == o.previous && h.leftForRestart == o.leftForRestart && h.ownedRevoking == o.ownedRevoking &&
 		slices.Equal(h.assigned, o.assigned) && slices.Equal(h.revoking, o.revoking)
 }
 

@@ -122,7 +122,9 @@ func (g *Group) reconcile(s *Step, m *member, p profile, r ownedReport, cameWith
 	anew := !slices.Equal(m.revoking, next.revoking)
 	if anew {
 		next.revocation = revocation{}
+		next.ownedRevoking = m.confirmed && !r.present
 	}
+	next.ownedRevoking = len(next.revoking) > 0 && (next.ownedRevoking || r.listsAll(next.revoking))
 	next.revocation = next.after(r, next.revoking, s.Now+min(s.sessionOf(m), kafka.Timestamp(p.rebalanceTimeout)))
 	if len(next.revoking) == 0 {
 		next.revokeBy = 0

@@ -134,6 +134,7 @@ func (p *Replay) Load(s *Step, name string) *Group {
 			_, twice := find(m.assigned, held.partition)
 			return twice || taken(held)
 		})
+		m.ownedRevoking = m.ownedRevoking && len(m.revoking) > 0
 		g.restore(s, m)
 	}
 	g.epoch = max(g.epoch, g.assignmentEpoch)

@@ -12,12 +12,17 @@ func TestRecords_AreWhatTheFormatSays(t *testing.T) {
 	g := New("g", 7)
 	p := profile{Caller: Caller{ClientID: "c", Host: "/h", Principal: "U:a"}, rack: "r", topics: []string{"t"}, rebalanceTimeout: 5}
 	h := currentAssignment{epoch: 7, previous: 6, revoking: []grant{{partition{TopicID: idOf("t"), Partition: 2}, 4}}}
-	for i, r := range []effect.Record{g.record(), g.name.profileRecord("m", &p), g.name.assignmentRecord("m", &h)} {
+	owned := h
+	owned.ownedRevoking = true
+	for i, r := range []effect.Record{g.record(), g.name.profileRecord("m", &p), g.name.assignmentRecord("m", &h),
+		g.name.assignmentRecord("m", &owned)} {
 		want := []string{
 			"0003000167 0000" + "00000007" + "00",
 			"000500016700016d 0000" + "00" + "0272" + "0263" + "032f68" + "020274" + "00" + "00000005" + "00" + "01904e0404553a61",
 			"000800016700016d 0000" + "00000007" + "00000006" + "01" + "01" +
 				"0274000000000000000000000000000000" + "0200000002" + "01904e050200000004" + "00",
+			"000800016700016d 0000" + "00000007" + "00000006" + "01" + "01" +
+				"0274000000000000000000000000000000" + "0200000002" + "01904e050200000004" + "01914e0101",
 		}[i]
 		if got := hex.EncodeToString(r.Key) + " " + hex.EncodeToString(r.Value); got != want {
 			t.Errorf("got %s, want %s", got, want)

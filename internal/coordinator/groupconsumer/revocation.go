@@ -24,6 +24,10 @@ func (r ownedReport) listsAny(grants []grant) bool {
 	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.owned, g.partition) })
 }
 
+func (r ownedReport) listsAll(grants []grant) bool {
+	return !slices.ContainsFunc(grants, func(g grant) bool { return !has(r.owned, g.partition) })
+}
+
 // fingerprint returns a hash of the reported partitions, which is used to detect a repeated report. A hash
 // collision only delays a revocation.
 func (r ownedReport) fingerprint() uint64 {

@@ -65,8 +65,8 @@ func TestRelease_OfWhatIsNeverAcknowledgedTakesASession(t *testing.T) {
 	}
 }
 
-// A new coordinator does not know the partitions that the member last reported, so it cannot tell a revocation from
-// a repeated report, and must wait.
+// If the member has never reported owning its partitions, a new coordinator cannot tell a revocation from a repeated
+// report, and must wait.
 func TestRelease_WaitsAfterAFailOver(t *testing.T) {
 	a := newSlowMember(t)
 	a.c.reload(t)
@@ -80,5 +80,51 @@ func TestRelease_WaitsAfterAFailOver(t *testing.T) {
 	a.reports(a.first)
 	if a.reports(a.told); len(a.b.holds) != 1 {
 		t.Fatalf("b has %v after the release", a.b.holds)
+	}
+}
+
+// A member that had reported owning a partition omits it only after it has revoked it, so every coordinator believes it.
+func TestRelease_OfAnOwnedPartitionNeedsNoWaitAfterFailOvers(t *testing.T) {
+	for name, begin := range map[string]func(*testing.T) *slowMember{
+		"reported before the revocation": func(t *testing.T) *slowMember {
+			a := &slowMember{t: t, c: newShard(topics{"t": 2})}
+			for len(a.told) < 2 {
+				a.reports(nil)
+			}
+			a.first = a.told
+			a.reports(a.first)
+			a.b = a.c.enter(t, joining("b", "t"))
+			a.c.pass(1000)
+			p, _, no := a.c.heartbeat(beating("a", a.epoch))
+			if no != nil {
+				t.Fatal(no)
+			}
+			a.told = assignmentOf(p)
+			return a
+		},
+		"reported during the revocation": func(t *testing.T) *slowMember {
+			a := newSlowMember(t)
+			a.reports(a.first)
+			return a
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := begin(t)
+			a.c.reload(t)
+			a.reports(a.first)
+			a.reports(a.first)
+			if len(a.b.holds) > 0 {
+				t.Fatal("a partition has two owners")
+			}
+			a = begin(t)
+			a.c.reload(t)
+			a.reports(a.told) // This coordinator has no target assignment yet, and so stores nothing.
+			a.c.reload(t)
+			a.reports(a.told)
+			a.reports(a.told)
+			if len(a.b.holds) != 1 {
+				t.Fatalf("b has %v after the release, want one partition", a.b.holds)
+			}
+		})
 	}
 }
