@@ -154,3 +154,30 @@ func TestConsumerProtocol_SessionsGoOnWhileTheDiskIsFull(t *testing.T) {
 		stays.wantPartitions(2) // with the broker's session timeout of 45 s, the dead member would still be in the group
 	})
 }
+
+func TestConsumerProtocol_ANewCoordinatorBelievesARelease(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := brokertest.Start(t, brokertest.Options{Brokers: 3, Seed: 1, Settings: []string{"offsets.topic.num.partitions", "1"}})
+		c := f.Client()
+		f.CreateTopic(c, "t", 2, 3)
+		old := f.Coordinator(c, "g")
+		f.AwaitISR(c, kafka.OffsetsTopic, 0, 3)
+		<-time.After(time.Second)
+		l := f.Dial(old)
+		defer func() { l.Close() }()
+		first, second := &rawMember{line: l, id: "first"}, &rawMember{line: l, id: "second"}
+		brokertest.WantCode(t, "join", first.heartbeat(subscribing("t")), kafka.ErrNone)
+		first.wantPartitions(2)
+		brokertest.WantCode(t, "join", second.heartbeat(subscribing("t")), kafka.ErrNone)
+		second.wantPartitions(0)
+		brokertest.WantCode(t, "the heartbeat that is told to revoke", first.heartbeat(), kafka.ErrNone)
+
+		l.Close()
+		old.Kill(1)
+		<-time.After(5 * time.Second)
+		l = f.Dial(f.Coordinator(c, "g"))
+		first.line, second.line = l, l
+		first.wantPartitions(1)
+		second.wantPartitions(1)
+	})
+}
