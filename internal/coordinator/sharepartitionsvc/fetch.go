@@ -107,7 +107,7 @@ func (l *fetchPass) checkPartition(s *sessionPartition) kafka.ErrorCode {
 			return code
 		}
 	}
-	if !p.ensureLeader() {
+	if !p.ensureLeader() || p.leader.isSuspended() {
 		return kafka.ErrNotLeaderOrFollower
 	}
 	return p.leader.fetchError()

@@ -43,7 +43,7 @@
 //	partition.go  the type, configuration, marks
 //	totals.go     the traffic of all partitions together
 //	name.go       the topic's name, which deleting and undeleting change
-//	suspend.go    no writes while cut off from the controller
+//	suspend.go    no writes and no waiting consumers while cut off from the controller
 //	role.go       leading, following, neither; flush reports; the ISR outwards
 //	append.go     a produced batch: the facts for producer.Decide, and what follows from its decision
 //	transactions.go  verifying transactions, the last stable offset, what is open

@@ -38,6 +38,9 @@ type ReadRequest struct {
 	// FromFollower lets a consumer read here while this replica follows: up to the
 	// high watermark that it knows (KIP-392).
 	FromFollower bool
+	// AwaitsNew is set for a consumer that would wait here for new records. A suspended leader refuses it once it has
+	// read all that is stored.
+	AwaitsNew bool
 	// Again: the records are verified first. The reader has got them before, and asks again, as
 	// somebody does who met a wrong checksum.
 	Again bool
@@ -58,6 +61,8 @@ type ReadResult struct {
 	Offsets   Offsets
 	Range     log.Range
 	Diverging *EpochEnd
+	// Suspended is true if the reader is refused because this leader may have been replaced.
+	Suspended bool
 	// Evicted has the batches of Range if they come from the store. Range.Source is nil then. The reader must not modify
 	// the bytes.
 	Evicted []byte
@@ -153,8 +158,8 @@ func (p *Partition) read(r ReadRequest) ReadResult {
 		result.Code = kafka.ErrKafkaStorageError // a leader's committed bytes stay readable; these may not be the leader's
 		return result
 	}
-	if (r.From > o.LogEnd || r.LastFetchedEpoch > o.Epoch) && p.isSuspended() {
-		result.Code = kafka.ErrNotLeaderOrFollower
+	if r.needsSuccessor(o) && p.isSuspended() {
+		result.Code, result.Suspended = kafka.ErrNotLeaderOrFollower, true
 		return result
 	}
 	if result.Diverging = p.diverging(r); result.Diverging != nil {
@@ -335,7 +340,8 @@ type Await struct {
 	HighWatermark kafka.Offset
 	// FromFollower and Committed: as in ReadRequest.
 	FromFollower, Committed bool
-	// SendsBack: the fetch is answered when RedirectTarget names a leader, so it must not wait then.
+	// SendsBack: the fetch is answered when RedirectTarget names a leader, and a consumer's also when the leader is
+	// suspended, so it must not wait then.
 	SendsBack bool
 }
 
@@ -352,7 +358,7 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):
 		return false
-	case wait.SendsBack && p.mustRedirectLocked():
+	case wait.SendsBack && (p.mustRedirectLocked() || p.mu.suspended && wait.Replica == kafka.NoBroker):
 		return false
 	case wait.Replica == kafka.NoBroker && high <= wait.From:
 		p.mu.readers.Add(w)

@@ -47,6 +47,7 @@ type fetchView struct {
 	epoch              kafka.LeaderEpoch
 	role               role
 	failed, redirects  bool
+	suspended          bool
 }
 
 // Subscribe registers s for all later changes of the partition. A caller that reads the partition after subscribing
@@ -73,7 +74,7 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 func (p *Partition) fetchViewLocked() fetchView {
 	return fetchView{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(),
 		everywhere: p.everywhereLocked(), wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil,
-		redirects: p.mustRedirectLocked()}
+		redirects: p.mustRedirectLocked(), suspended: p.mu.suspended}
 }
 
 // release completes a change of the partition. It unlocks p.mu and then notifies the affected waiters and

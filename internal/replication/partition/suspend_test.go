@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
 )
 
 // A leader without contact with the controller may have a successor, from which a consumer has read further. No answer
@@ -31,5 +32,45 @@ func TestSuspend_AConsumerThatIsAheadKeepsItsPosition(t *testing.T) {
 		if code != kafka.ErrNotLeaderOrFollower {
 			t.Errorf("a suspended leader answers %s with %v", what, code)
 		}
+	}
+}
+
+func TestSuspend_AConsumerReadsWhatIsStoredAndThenLooksElsewhere(t *testing.T) {
+	c := newCluster(t, "a", 1)
+	c.elect(c.nodes[0], c.nodes[0])
+	c.leader.produce("only")
+	c.leader.flush()
+	end := c.leader.Offsets().HighWatermark
+	read := func(from kafka.Offset) partition.ReadResult {
+		r := c.leader.Read(partition.ReadRequest{From: from, MaxBytes: 100, CurrentEpoch: kafka.NoLeaderEpoch,
+			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, AwaitsNew: true})
+		if r.Range.Source != nil {
+			r.Range.Source.Release()
+		}
+		return r
+	}
+	wait, parked, session := partition.Await{From: end, Replica: kafka.NoBroker, SendsBack: true}, purgatory.New(1, func() {}), &testSubscriber{}
+	c.leader.Subscribe(session)
+	if !c.leader.Await(wait, parked) {
+		t.Fatal("a consumer may not wait at a leader in contact")
+	}
+
+	c.leader.Suspend(true)
+	if !parked.Done() || session.notified == 0 {
+		t.Errorf("the waiting fetch is woken: %v, and the session is told %v; want both", parked.Done(), session.notified)
+	}
+	if c.leader.Await(wait, purgatory.New(1, func() {})) {
+		t.Error("a consumer may wait at a suspended leader")
+	}
+	if r := read(0); r.Code != kafka.ErrNone || r.Range.End != end {
+		t.Errorf("stored records are read up to %d with %v, want up to %d", r.Range.End, r.Code, end)
+	}
+	if r := read(end); r.Code != kafka.ErrNotLeaderOrFollower || !r.Suspended {
+		t.Errorf("a consumer that has caught up gets %v, want NOT_LEADER_OR_FOLLOWER of a suspended leader", r.Code)
+	}
+
+	c.leader.Suspend(false)
+	if r := read(end); r.Code != kafka.ErrNone {
+		t.Errorf("a leader that is in contact again answers %v", r.Code)
 	}
 }

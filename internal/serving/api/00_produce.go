@@ -338,16 +338,15 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 			p.signer.noteUncommitted(w, code)
 		}
 	}
-	if p.request.Header.Version >= 10 {
-		p.hint()
-	}
+	p.hint()
 	p.a.stats.Acks.Observe(p.request.Received, p.a.o.Clock)
 	return respond(&p.request, &p.response), true
 }
 
-// hint says who leads what this broker does not (KIP-951).
+// hint says who leads what this broker does not (KIP-951). An isolated broker throttles the client instead (isolated.go).
 func (p *producing) hint() {
 	var h hints
+	takesHints := p.request.Header.Version >= 10
 	for i := range p.response.Topics {
 		t := &p.response.Topics[i]
 		for j := range t.Partitions {
@@ -364,8 +363,16 @@ func (p *producing) hint() {
 			} else {
 				known = h.byName(t.Topic, index)
 			}
-			out.CurrentLeader.LeaderID, out.CurrentLeader.LeaderEpoch = int32(known.leader), int32(known.epoch)
+			if takesHints {
+				out.CurrentLeader.LeaderID, out.CurrentLeader.LeaderEpoch = int32(known.leader), int32(known.epoch)
+			}
 		}
+	}
+	if h.isWithheld {
+		p.response.SetThrottle(isolatedThrottleMillis(p.request.Conn))
+	}
+	if !takesHints {
+		return
 	}
 	h.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
 		p.response.Brokers = append(p.response.Brokers, wire.ProduceResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})

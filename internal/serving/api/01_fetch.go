@@ -26,6 +26,7 @@ package api
 //     broker's id on a broker's.
 //   - A consumer that names its rack is sent to an in-sync follower there without
 //     replica.selector.class. A follower that is out of touch or out of sync sends it back (fetch_nearest.go).
+//   - A leader without contact with the controller refuses a consumer that has caught up (isolated.go).
 //   - A consumer that names its rack gets no leader hints (hints.go).
 //   - A reply that has records and leaves committed ones behind does not wait for
 //     fetch.min.bytes, whichever limit has cut it short.

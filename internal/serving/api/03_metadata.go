@@ -53,7 +53,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		})
 	}
 	if allTopics(&q, v) {
-		return a.respondWithAll(r, &q), nil
+		return a.closeIfAskedAgain(r, a.respondWithAll(r, &q)), nil
 	}
 	answer := a.describeNamed(r.Conn, &q, v)
 	unknown := slices.IndexFunc(answer.topics.topics, listedTopic.isUnknownName)
@@ -66,9 +66,9 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 		a.noteMissingTopics(r.sender(), answer, wantsCreation(&q, v))
 	}
 	if answer.topics.partitions <= ownPartitionsMax {
-		return respond(r, answer), nil
+		return a.closeIfAskedAgain(r, respond(r, answer)), nil
 	}
-	return a.listings.respond(r, func() metadataAnswer { return answer }), nil
+	return a.closeIfAskedAgain(r, a.listings.respond(r, func() metadataAnswer { return answer })), nil
 }
 
 func (a *API) respondWithAll(r *Request, q *wire.MetadataRequest) *Reply {

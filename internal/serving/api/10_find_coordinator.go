@@ -11,6 +11,7 @@ package api
 // Deviations from Apache Kafka:
 //   - The request waits while the internal topic is being created, instead of
 //     COORDINATOR_NOT_AVAILABLE.
+//   - A broker without contact with the controller names no coordinator that may have been replaced (isolated.go).
 //   - Below the feature level of transactions, whoever looks for their coordinator is refused, as in InitProducerId.
 
 import (
@@ -64,7 +65,7 @@ func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 			return a.coordinators(kept, &q)
 		})
 	}
-	return respond(r, a.coordinators(r, &q)), nil
+	return a.closeIfAskedAgain(r, respond(r, a.coordinators(r, &q))), nil
 }
 
 // wantsTransactions reports whether the request names a transactional id that will not be refused.
@@ -132,7 +133,12 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 	if t == nil {
 		return refuse(kafka.ErrCoordinatorNotAvailable, "the internal topic of "+kind.all+" does not exist yet")
 	}
-	leader := t.Partitions[groupsvc.PartitionOf(key, len(t.Partitions))].Leader
+	p := t.Partitions[groupsvc.PartitionOf(key, len(t.Partitions))]
+	if a.mayHaveOtherLeader(p) {
+		return refuse(kafka.ErrCoordinatorNotAvailable, "this broker has no contact with the controller, and does not know the "+
+			"coordinator of the "+kind.each+": ask another broker")
+	}
+	leader := p.Leader
 	if b := image.Broker(leader); b != nil && !b.Fenced {
 		if e, ok := b.Endpoint(r.Conn.Listener); ok {
 			c.NodeID, c.Host, c.Port = int32(leader), e.Host, e.Port

@@ -124,6 +124,9 @@ func shareFetchResponse(s *pendingShare, outcomes []*sharepartitionsvc.Outcome) 
 		}
 		out.Topics = append(out.Topics, t)
 	}
+	if hints.isWithheld {
+		out.SetThrottle(isolatedThrottleMillis(s.request.Conn))
+	}
 	hints.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
 		out.NodeEndpoints = append(out.NodeEndpoints,
 			wire.ShareFetchResponseNodeEndpoint{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})

@@ -79,6 +79,9 @@ type Conn struct {
 	// vain is when the last such wait ended; nil: there was none.
 	vain atomic.Pointer[time.Time]
 
+	// askedIsolated is when the client first asked for metadata while this broker was isolated, or nil.
+	askedIsolated atomic.Pointer[time.Time]
+
 	unsent atomic.Int64 // what Owes was told, in all
 
 	peer       atomic.Pointer[auth.Identity]

@@ -93,6 +93,7 @@
 //	metadata_missing.go  which clients ask for topics that do not exist
 //	metadata_shared.go   the memory of large ones, which clients share
 //	fetch_reply.go    replies of Fetch, encoded by hand
+//	isolated.go       how a broker without contact with the controller makes clients ask another
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each
 //	archive.go  calls about backups and restores

@@ -21,6 +21,7 @@ type building struct {
 	sent       int  // bytes of batches
 	copied     int  // of bytes, the part that is in the buffer
 	hasEvicted bool // some of the records come from the store
+	suspended  bool // a suspended leader has refused the consumer
 	hints      hints
 	topicAt    int // where the count of the open topic's partitions stands
 	topics     int
@@ -126,7 +127,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
 			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
 			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
-			Again: again, Mends: f.mends(), Consumer: f.evicted, MayDefer: !f.reader.isReplica()}
+			Again: again, Mends: f.mends(), Consumer: f.evicted, MayDefer: !f.reader.isReplica(), AwaitsNew: !isBroker(f.request.Conn)}
 		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
 			read.MaxBytes, read.MinOne = 0, false
 		}
@@ -137,6 +138,9 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		}
 		if out.ReadResult = part.Read(read); out.Pushed {
 			hears.pushed.Store(true)
+		}
+		if out.Suspended {
+			out.preferred, b.suspended = kafka.NoBroker, true
 		}
 		f.redirectToLeader(part, w, &out)
 		if out.Range.Hollow && f.failsWithoutRecord() {
@@ -451,7 +455,13 @@ func (b *building) seal(f *fetching) *Reply {
 	if w := f.request.work; w != nil {
 		w.Spend(quota.ConsumedBytes, float64(b.sent))
 	}
-	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(f.request.throttle()))
+	throttle := f.request.throttle()
+	// A consumer that still gets stored records, or waits for their download, keeps its connection.
+	if b.suspended && b.found.Bytes == 0 && len(f.downloads) == 0 && !isBroker(f.request.Conn) {
+		throttle = max(throttle, isolatedThrottleMillis(f.request.Conn))
+		closeAsIsolated(b.reply)
+	}
+	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(throttle))
 	b.leaveTopic()
 	b.fill(b.body.topicCount, b.topics)
 	if len(b.hints.nodes) == 0 {

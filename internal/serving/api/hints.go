@@ -25,10 +25,13 @@ type hints struct {
 	image    *meta.Image
 	listener string
 	nodes    []kafka.BrokerID // leaders that were named, each once
+	doubted  kafka.BrokerID   // is never named, because it is isolated and may have been replaced
+	// isWithheld is true if a leader was not named for that reason.
+	isWithheld bool
 }
 
 func (a *API) newHints(c *Conn) hints {
-	return hints{image: a.o.Quorum.Image(), listener: c.Listener}
+	return hints{image: a.o.Quorum.Image(), listener: c.Listener, doubted: a.doubtedLeader()}
 }
 
 // explains reports whether code is one that a hint helps with.
@@ -66,6 +69,10 @@ func (h *hints) of(t *meta.Topic, index kafka.PartitionIndex) leaderHint {
 	}
 	p, ok := t.Partition(index)
 	if !ok || p.Leader == kafka.NoBroker {
+		return noHint
+	}
+	if p.Leader == h.doubted {
+		h.isWithheld = true
 		return noHint
 	}
 	if _, ok := h.endpoint(p.Leader); !ok {

@@ -1,0 +1,74 @@
+package api
+
+// An isolated broker has not heard from the controller for a session. Its metadata may be outdated, so clients have to
+// ask another broker. But Java's clients ask whichever broker they have an idle connection to, and so would ask this one
+// for ever. The broker cannot simply refuse all clients, because the whole quorum may be down. It makes them turn elsewhere:
+//
+//	request                           when                         besides the response
+//	Fetch                             refused, and has no records  a throttle time, and the connection is closed
+//	Produce, ShareFetch               refused                      a throttle time
+//	Metadata, FindCoordinator         asked again after a second   the connection is closed
+//
+// "Refused" means NOT_LEADER_OR_FOLLOWER for a partition that the metadata here gives to this broker. While a throttle
+// time lasts, a client sends its requests for metadata to other brokers (KIP-219), even if it has connected again.
+//
+// Deviations from Apache Kafka:
+//   - An isolated Kafka broker goes on answering as the leader and coordinator, and its clients wait there.
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// isolatedThrottle is as long as Java's longest pause between two requests for metadata.
+	isolatedThrottle = time.Second
+	// isolatedAnswers is how long one connection gets an isolated broker's metadata. A tool that asks once is not disturbed.
+	isolatedAnswers = time.Second
+)
+
+// asksInTurn reports whether the client is franz-go, which sends each request for metadata to another broker by
+// itself. Our commands use it, and need their connections while the quorum is down. `s` may be nil.
+func (s *Software) asksInTurn() bool { return s != nil && s.Name == "kgo" }
+
+// isolatedThrottleMillis returns the throttle time for a response in which a suspended leader refuses the client.
+func isolatedThrottleMillis(c *Conn) int32 {
+	if c.Software.Load().asksInTurn() {
+		return 0
+	}
+	return int32(isolatedThrottle.Milliseconds())
+}
+
+// closeIfAskedAgain makes a response to Metadata or FindCoordinator the connection's last, if the client keeps asking
+// this broker while it is isolated.
+func (a *API) closeIfAskedAgain(r *Request, reply *Reply) *Reply {
+	c := r.Conn
+	if !a.o.Broker.IsIsolated() || isBroker(c) || c.Software.Load().asksInTurn() {
+		c.askedIsolated.Store(nil)
+		return reply
+	}
+	c.askedIsolated.CompareAndSwap(nil, new(r.Received))
+	if first := c.askedIsolated.Load(); first != nil && r.Received.Sub(*first) >= isolatedAnswers && !reply.Dropped() {
+		closeAsIsolated(reply)
+	}
+	return reply
+}
+
+func closeAsIsolated(reply *Reply) {
+	reply.Because("this broker has no contact with the controller, and the client should ask another").MakeLast()
+}
+
+// mayHaveOtherLeader reports whether a partition may have got a new leader of which this broker has not heard.
+func (a *API) mayHaveOtherLeader(p meta.Partition) bool {
+	return a.o.Broker.IsIsolated() && len(p.ISR)+len(p.ELR) > 1
+}
+
+// doubtedLeader returns this broker's id while it is isolated, and otherwise NoBroker.
+func (a *API) doubtedLeader() kafka.BrokerID {
+	if a.o.Broker.IsIsolated() {
+		return a.o.Self
+	}
+	return kafka.NoBroker
+}
