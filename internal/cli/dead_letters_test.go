@@ -114,10 +114,10 @@ func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
 	}
 	q.run("topic", "delete", "dlq.bereft", "--yes").want(t, 0)
 	out := q.run("doctor", "--topic", q.name).out
-	if !isNamed() || !strings.Contains(out, fix) || !strings.Contains(out, "topic undelete") {
+	if !isNamed() || strings.Contains(out, fix) || !strings.Contains(out, "holdfast topic undelete dlq.bereft") {
 		t.Fatal(out)
 	}
-	q.run(strings.Fields(fix)...).want(t, 0)
+	q.run("topic", "undelete", "dlq.bereft").want(t, 0)
 	if isNamed() {
 		t.Error("the cure has not helped")
 	}

@@ -11,12 +11,16 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/serving/drop"
 )
 
 const acceptLong = `The command prints the errors, and the brokers forget them, which also ends the alert. No record is
 sent again. With --topic, errors whose topic is unknown stay.
+
+It also ends the warning about a client that keeps asking for a missing topic, as librdkafka does
+for a retired one. The brokers remember that until the topic exists, or until they restart.
 
 It fails if a broker does not answer or cannot save the change; the other brokers have accepted
 their errors then. This needs the Alter permission on the cluster.`
@@ -46,6 +50,13 @@ func (a *app) accept(ctx context.Context, f drop.Filter) error {
 				return err
 			}
 		}
+		for _, m := range r.MissingTopics {
+			_, err := fmt.Fprintf(a.Streams.Out, "accepted: the requests of client %q for the missing topic %s\n", m.ClientID,
+				display.Clean(m.Topic))
+			if err != nil {
+				return err
+			}
+		}
 		return nil
 	})
 	switch {
@@ -54,7 +65,7 @@ func (a *app) accept(ctx context.Context, f drop.Filter) error {
 	case slices.ContainsFunc(r.Gaps, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }):
 		return failure.WithFix(errors.New("not every broker has accepted and saved this, so the producer errors may come back"),
 			"Start or repair the brokers that are named above, and run the command again.")
-	case len(r.Producers) == 0:
+	case len(r.Producers)+len(r.MissingTopics) == 0:
 		a.Talk("nothing to accept: no such producer error was seen on %s", a.Target)
 	}
 	return nil

@@ -19,6 +19,8 @@ type ShareGroup struct {
 	Dropped int64
 	// MissingTopic is the name of the group's dead letter topic, if that topic does not exist.
 	MissingTopic string
+	// IsMissingKept is true if that topic was deleted, and can be undeleted.
+	IsMissingKept bool
 	// UnsentLetters counts the dead letters in DeadLetterTopic that were not resent, and ExpiredLetters counts those that
 	// were deleted before they were resent. LettersUnknown says why the dead letters could not be counted.
 	DeadLetterTopic, LettersUnknown string
@@ -63,11 +65,16 @@ func (q *ShareGroup) noDeadLetterFinding(topic string) finding.Finding {
 }
 
 func (q *ShareGroup) missingTopicFinding() finding.Finding {
-	return finding.DeadLetterTopicMissing.With(finding.Finding{Text: q.name() + " cannot finish the records that fail",
+	f := finding.DeadLetterTopicMissing.With(finding.Finding{Text: q.name() + " cannot finish the records that fail",
 		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
 		Fix: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its dead letters; otherwise create it",
 			shell.Holdfast("topic undelete", q.MissingTopic)),
 		Commands: []string{createDeadLetterCommand(q.MissingTopic)}})
+	if q.IsMissingKept { // A new topic would block the undeletion.
+		f.Why = "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " was deleted, and is still kept"
+		f.Fix, f.Commands = "bring it back with its dead letters", []string{shell.Holdfast("topic undelete", q.MissingTopic).String()}
+	}
+	return f
 }
 
 func createDeadLetterCommand(topic string) string {

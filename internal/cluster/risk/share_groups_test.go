@@ -14,3 +14,10 @@ func TestQueues_AdviceIsNoFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestQueues_AKeptDeadLetterTopicIsOnlyUndeleted(t *testing.T) {
+	q := ShareGroup{Group: "g", MissingTopic: "dlq.jobs", IsMissingKept: true}
+	if got := q.missingTopicFinding().Commands; len(got) != 1 || got[0] != "holdfast topic undelete dlq.jobs" {
+		t.Errorf("commands = %q, want only the undelete", got)
+	}
+}

@@ -68,6 +68,9 @@ func missingTopicFindings(all []drop.MissingTopic) (list []finding.Finding) {
 	missing, more := dropadvice.MissingTopics(all)
 	for _, m := range missing {
 		advice := "Correct the name in the client, or create the topic."
+		if m.IsKept {
+			advice = "If the deletion was a mistake, undelete the topic with its records and offsets."
+		}
 		for _, further := range m.FurtherAdvice() {
 			advice += " " + further + "."
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/resend"
@@ -43,6 +44,13 @@ func (r *groupCollector) assesses(topic string) bool { return r.topics[topic] !=
 func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Group) {
 	all := sharesettings.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	missing := r.missingDLQTopics(ctx, groups, all)
+	kept := map[string]bool{}
+	if len(missing) > 0 {
+		deleted, _ := ops.Deletions(ctx, r.conn) // Without an answer, the finding names both fixes.
+		for _, t := range deleted.Topics {
+			kept[t.Topic] = true
+		}
+	}
 	r.countDeadLetters(ctx, groups, all)
 	for _, g := range groups {
 		settings, counts := all[g.Group], g.DeadLetterCounts
@@ -52,7 +60,7 @@ func (r *groupCollector) addShareProblems(ctx context.Context, groups []lag.Grou
 		for topic, part := range g.ByTopic {
 			if t := r.topics[topic]; t != nil {
 				q := shareProblemsOf(&part, settings)
-				q.MissingTopic = missing[g.Group]
+				q.MissingTopic, q.IsMissingKept = missing[g.Group], kept[missing[g.Group]]
 				// The counts cover all topics of the group, so only one topic reports them: the first topic with dead
 				// letters, or the first topic if the group's total omits all dead letters.
 				if counts != nil && (part.LeastQueue.DeadLetters > 0 || g.LeastQueue.DeadLetters == 0) {

@@ -17,9 +17,13 @@ const (
 
 // MissingTopic is the warning about one topic that does not exist and that clients keep asking for.
 type MissingTopic struct {
-	What          string // Names the clients and the topic.
-	Why           string
+	What string // Names the clients and the topic.
+	Why  string
+	// CreateCommand makes the topic exist. It undeletes the topic if IsKept, because a new topic would block that.
 	CreateCommand string
+	IsKept        bool
+	// Retired says how to end the warning if the topic is not needed, as a sentence without its final period.
+	Retired string
 	// Alternative is the other fix, as a sentence without its final period. It is empty if no client asks the brokers to
 	// create the topic, or if the ACLs refuse all those clients.
 	Alternative string
@@ -29,7 +33,7 @@ type MissingTopic struct {
 
 // FurtherAdvice returns the advice that follows the two usual fixes, as sentences without their final periods.
 func (m MissingTopic) FurtherAdvice() []string {
-	return slices.DeleteFunc([]string{m.Denial, m.Alternative}, func(s string) bool { return s == "" })
+	return slices.DeleteFunc([]string{m.Denial, m.Alternative, m.Retired}, func(s string) bool { return s == "" })
 }
 
 // MissingTopics returns the warnings about the topics that have been missing longest, and the number of further topics.
@@ -65,6 +69,14 @@ func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
 		Why: "requests for the topic have failed since " + clients[0].First.UTC().Format(time.RFC3339) +
 			"; a producer cannot write to the topic, and a consumer gets no records",
 		CreateCommand: shell.Holdfast("topic create", topic).String()}
+	if at := slices.IndexFunc(clients, func(c drop.MissingTopic) bool { return !c.DeletedAt.IsZero() }); at >= 0 {
+		w.What = fmt.Sprintf("%s asking for topic %s, which was deleted at %s and is kept until %s", subject+verb, shell.Visible(topic),
+			clients[at].DeletedAt.UTC().Format(time.RFC3339), clients[at].KeptUntil.UTC().Format(time.RFC3339))
+		w.CreateCommand, w.IsKept = shell.Holdfast("topic undelete", topic).String(), true
+		return w
+	}
+	w.Retired = "If the topic is no longer needed, `" + shell.Holdfast("producer accept").With("--topic", topic).String() +
+		"` ends this warning"
 	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation && !c.IsDenied }) {
 		w.Alternative = "To create topics on demand, as Kafka does by default, run " +
 			"`holdfast cluster config set auto.create.topics.enable=true`; if ACLs are enforced, the user also needs the CREATE permission"

@@ -20,6 +20,8 @@ type Part struct {
 	// MissingTopics and Throttled are kept in memory only, and end by themselves.
 	MissingTopics []MissingTopic `json:"missing_topics,omitempty"`
 	Throttled     []Throttling   `json:"throttled,omitempty"`
+	// AcceptedMissing has the clients whose requests for a missing topic an operator has accepted. It is not saved either.
+	AcceptedMissing []Writer `json:"accepted_missing,omitempty"`
 }
 
 // Limit shortens each list to at most `rows` rows. It selects round-robin by user, and takes each user's most
@@ -34,6 +36,7 @@ func (p Part) Limit(rows int) Part {
 	p.Activities = selectFairly(p.Activities, rows, Activity.owner, func(x, y Activity) int { return y.LastSeen.Compare(x.LastSeen) })
 	p.MissingTopics = selectFairly(p.MissingTopics, rows, MissingTopic.owner,
 		func(x, y MissingTopic) int { return x.First.Compare(y.First) })
+	p.AcceptedMissing = p.AcceptedMissing[:min(len(p.AcceptedMissing), rows)]
 	p.Throttled = selectFairly(p.Throttled, rows, Throttling.owner, Throttling.longestFirst)
 	return p
 }

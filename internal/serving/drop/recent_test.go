@@ -63,6 +63,29 @@ func TestMissingTopics_EndWhenTheTopicExistsOrTheClientStops(t *testing.T) {
 	}
 }
 
+func TestMissingTopics_StayAcceptedUntilTheTopicExists(t *testing.T) {
+	var here, elsewhere MissingTopics
+	x := MissingTopic{Writer: Writer{Topic: "retired"}, ExpectsCreation: true}
+	last := keepAsking(&here, x, 40, time.Second)
+	if got := here.Accept(Filter{}, last); len(got) != 1 {
+		t.Fatalf("accepted %+v, want one client", got)
+	}
+	keepAsking(&elsewhere, x, 40, time.Second)
+	later := last.Add(time.Hour)
+	here.Note(x, later)
+	here.Expire(later.Add(time.Hour), neverExists)
+	r := Merge(map[kafka.BrokerID]Part{1: {MissingTopics: here.List(Filter{}), AcceptedMissing: here.Accepted(Filter{})},
+		2: {MissingTopics: elsewhere.List(Filter{})}})
+	if len(r.MissingTopics) > 0 {
+		t.Errorf("the report has %+v, want nothing, whichever broker the client asks", r.MissingTopics)
+	}
+	here.Expire(later, func(string) bool { return true })
+	keepAsking(&here, x, 40, time.Second)
+	if got := here.List(Filter{}); len(got) != 1 {
+		t.Errorf("after the topic was created and deleted, listed are %+v, want the client again", got)
+	}
+}
+
 func TestMissingTopics_OneUserCannotFillTheTable(t *testing.T) {
 	var table MissingTopics
 	for i := range 10_000 {

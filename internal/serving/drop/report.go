@@ -13,8 +13,8 @@ import (
 type Call struct {
 	// List requests the producers that may match the filter, including those whose topic or client id is unknown.
 	List *Filter `json:"list,omitempty"`
-	// Accept removes the evidence of the producers that definitely match the filter. The response contains the
-	// removed evidence.
+	// Accept removes the evidence of the producers that definitely match the filter, and ends the reports of their
+	// missing topics. The response contains both.
 	Accept *Filter `json:"accept,omitempty"`
 	// Streams asks the partition leader for the ProducerState of each listed producer and partition.
 	Streams []Stream `json:"streams,omitempty"`
@@ -100,8 +100,12 @@ func (p *Producer) Records(kind Kind) (n int64) {
 // count as waiting for a retry until they have timed out on all of those brokers.
 func Merge(parts map[kafka.BrokerID]Part) Report {
 	r, all, retries := Report{Producers: []Producer{}}, producers{}, map[retryKey]*PendingRetry{}
+	accepted := map[Writer]bool{}
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
 		part := parts[id]
+		for _, w := range part.AcceptedMissing {
+			accepted[w] = true
+		}
 		r.noteProblems(id, &part)
 		r.MissingTopics, r.Throttled = append(r.MissingTopics, part.MissingTopics...), append(r.Throttled, part.Throttled...)
 		for _, a := range part.Activities {
@@ -125,7 +129,7 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 			all.seen(d.Writer, d.Client, d.Last).Waiting += d.Records
 		}
 	}
-	r.MissingTopics, r.Throttled = mergeMissingTopics(r.MissingTopics), mergeThrottled(r.Throttled)
+	r.MissingTopics, r.Throttled = mergeMissingTopics(r.MissingTopics, accepted), mergeThrottled(r.Throttled)
 	throttled := writeThrottling(r.Throttled)
 	for _, w := range slices.SortedFunc(maps.Keys(all), Writer.compare) {
 		all[w].Throttled = throttled[Writer{User: w.User, ClientID: w.ClientID, Others: w.Others}]

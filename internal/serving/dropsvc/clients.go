@@ -2,6 +2,7 @@ package dropsvc
 
 import (
 	"sync"
+	"time"
 
 	"holdfast/internal/serving/drop"
 )
@@ -33,7 +34,33 @@ func (k *Store) MissingTopics(f drop.Filter) []drop.MissingTopic {
 	k.expireRecentClients()
 	k.recent.Lock()
 	defer k.recent.Unlock()
-	return k.recent.missingTopics.List(f)
+	list := k.recent.missingTopics.List(f)
+	for i := range list {
+		k.addDeletion(&list[i])
+	}
+	return list
+}
+
+// addDeletion notes the latest deletion of a topic with the missing name, if that topic is still kept.
+func (k *Store) addDeletion(m *drop.MissingTopic) {
+	for t := range k.o.Image().DeletedAs(m.Topic) {
+		if t.Deleted != nil && int64(t.Deleted.At) > m.DeletedAt.UnixMilli() {
+			m.DeletedAt, m.KeptUntil = time.UnixMilli(int64(t.Deleted.At)).UTC(), time.UnixMilli(int64(t.Deleted.Until)).UTC()
+		}
+	}
+}
+
+func (k *Store) acceptMissingTopics(f drop.Filter) []drop.MissingTopic {
+	k.expireRecentClients()
+	k.recent.Lock()
+	defer k.recent.Unlock()
+	return k.recent.missingTopics.Accept(f, k.o.Env.Clock.Now())
+}
+
+func (k *Store) acceptedMissing(f drop.Filter) []drop.Writer {
+	k.recent.Lock()
+	defer k.recent.Unlock()
+	return k.recent.missingTopics.Accepted(f)
 }
 
 func (k *Store) throttledClients(f drop.Filter) []drop.Throttling {

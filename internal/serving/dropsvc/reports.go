@@ -51,9 +51,11 @@ func (k *Store) Part(call drop.Call) (p drop.Part) {
 	case call.Accept != nil:
 		k.with(func(b *drop.Tracker) { p = b.Accept(*call.Accept) })
 		k.save()
+		p.MissingTopics = k.acceptMissingTopics(*call.Accept)
 	case call.List != nil:
 		k.with(func(b *drop.Tracker) { p = b.List(*call.List) })
 		p.MissingTopics, p.Throttled = k.MissingTopics(*call.List), k.throttledClients(*call.List)
+		p.AcceptedMissing = k.acceptedMissing(*call.List)
 	}
 	if failure := k.file.failure.Load(); failure != nil {
 		p.Unsaved = *failure

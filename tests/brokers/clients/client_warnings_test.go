@@ -109,6 +109,39 @@ func TestMissingTopic_IsReportedWhileAClientKeepsAsking(t *testing.T) {
 	})
 }
 
+func TestMissingTopic_ADeletedOneIsUndeletedOrAccepted(t *testing.T) {
+	withDropRig(t, func(s dropRig) {
+		s.CreateOn(s.c, "logs", 1, "2", 1, 2, 3)
+		s.AwaitISR(s.c, "logs", 0, 3)
+		if _, err := kadm.NewClient(s.c).DeleteTopic(s.T.Context(), "logs"); err != nil {
+			s.T.Fatal(err)
+		}
+		shipper := s.Client(kgo.ClientID("shipper"))
+		defer shipper.Close()
+		keepAsking := func(broker int) {
+			q := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("logs")}}}
+			for range 9 {
+				if _, err := q.RequestWith(s.T.Context(), shipper.Broker(broker)); err != nil {
+					s.T.Fatal(err)
+				}
+				<-time.After(5 * time.Second)
+			}
+		}
+		keepAsking(2)
+		s.wantClientWarnings(1, "which was deleted at", "holdfast topic undelete logs")
+		if ofHealth, ofDoctor := s.clientWarnings(); strings.Contains(ofHealth+ofDoctor, "create") {
+			s.T.Errorf("a new topic would block the undeletion:\n%s%s", ofHealth, ofDoctor)
+		}
+		accepted, err := ops.AcceptDrops(s.T.Context(), &ops.Conn{Client: s.c, Clock: clock.Real{}}, drop.Filter{Topic: new("logs")})
+		if err != nil || len(accepted.MissingTopics) != 1 {
+			s.T.Fatalf("accepted %+v (%v), want one missing topic", accepted.MissingTopics, err)
+		}
+		keepAsking(2)
+		keepAsking(3)
+		s.wantClientWarnings(0)
+	})
+}
+
 func TestMissingTopic_IsReportedIfTheACLsRefuseAUserWhoHasLoggedIn(t *testing.T) {
 	brokertest.BusyBubble(t, func(t *testing.T) {
 		r := brokertest.NewStandalone(t, 94, "listeners", "PLAINTEXT://"+brokertest.StandaloneAddress+",SASL_PLAINTEXT://broker:9093",
