@@ -328,7 +328,8 @@ func TestProduce_ACompactedTopicAsksForKeys(t *testing.T) {
 	t.Parallel()
 	addr := broker(t)
 	hf(t, "", "topic", "create", "t", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
-	hf(t, "v\n", "produce", "t", "-b", addr).want(t, 1, "refused: line 1: INVALID_RECORD", "needs a key in every record: use -k KEY")
+	hf(t, "v\n", "produce", "t", "-b", addr).want(t, 1, "refused: line 1: INVALID_RECORD",
+		"A compacted topic does not accept records without a key. Use -k KEY")
 	hf(t, "v\n", "produce", "t", "-k", "k", "-b", addr).want(t, 0, "acknowledged=1")
 }
 

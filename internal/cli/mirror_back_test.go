@@ -30,7 +30,7 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	g.here = strings.NewReplacer("kafka-1:9092", s.old.Addresses[0])
 	g.run(1)
 	s.new.mirror("status old").want(t, 0, "invoices  returned")
-	s.new.produce("invoices", "x\n").want(t, 1, "takes no writes here", "move-back")
+	s.new.produce("invoices", "x\n").want(t, 1, "the topic is closed here", "move-back")
 	s.new.run("topic list").want(t, 0, "CLOSED", "returned")
 	s.new.run("topic describe invoices").want(t, 0, "returned to its source")
 	s.new.mirror(back+" -y").want(t, 0, "Moved back before: invoices")

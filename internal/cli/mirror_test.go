@@ -91,8 +91,8 @@ func TestMirror_LifeOfALink(t *testing.T) {
 	wantJSON(t, s.new.mirror("status old -O json").want(t, 0, `"state": "caught-up"`))
 	s.new.run("topic list").want(t, 0, "MIRROR OF\n", "1  old\n", "1  -\n")
 	s.new.run("topic describe orders").want(t, 0, "Mirror:              of link old")
-	s.new.produce("orders", "x\n").want(t, 1, "topic orders takes no writes here", "holdfast topic describe orders")
-	s.new.produce("orders --transaction", "x\n").want(t, 1, "it is a mirror")
+	s.new.produce("orders", "x\n").want(t, 1, "the topic is a mirror", "holdfast topic describe orders")
+	s.new.produce("orders --transaction", "x\n").want(t, 1, "topic orders takes no writes here", "holdfast topic describe orders")
 	s.new.mirror("remove old -y").want(t, 1, "still copies", "orders")
 
 	s.new.mirror("move-group billing nobody --link old --dry-run").want(t, 1, "billing  1        1", "error: group nobody")

@@ -26,7 +26,7 @@ func TestSchemaValidation_Commands(t *testing.T) {
 	run("", "topic alter t --set redpanda.value.schema.id.validation=false").want(t, 1, "another name")
 	run("", "topic alter __schemas --set "+validatesValues).want(t, 1, "no schema ids")
 	run("7\n", "produce t --encode").want(t, 0)
-	run("7\n", "produce t").want(t, 1, "INVALID_RECORD", "--encode")
+	run("7\n", "produce t").want(t, 1, "INVALID_RECORD", "The value has no schema id", "--encode")
 	run("", "producer describe holdfast").want(t, 0, "INVALID_RECORD", "KafkaAvroSerializer", "t-value")
 	run("", "topic delete t --yes").want(t, 0)
 	run("", "topic undelete t --as old").want(t, 0, "the subject old-value")

@@ -3,29 +3,32 @@ package records
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"net"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops/display"
 )
 
-// The client discards the broker's message for an error that it retries. But a full disk, a group that holds the
-// topic and too few replicas share one error code, and only the message tells them apart. So Produce responses are
-// parsed off the connection while the command is waiting.
+// The client discards the broker's message for an error. But several causes share one error code, such as a full disk
+// and too few replicas, and only the message tells them apart. So Produce responses are parsed off the connection.
 
 const (
 	sizeBytes = 4 // the size prefix of every request and response
 	// tappedResponseMax is the largest Produce response that is captured and parsed.
 	tappedResponseMax = 1 << 20
 	notProduce        = -1
+	// reasonsMax limits the messages that are kept for the errors that the client does not retry.
+	reasonsMax = 100
 )
 
 type dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// tappingDialer wraps a dialer so that its connections report retriable Produce errors to w.
+// tappingDialer wraps a dialer so that its connections report Produce errors to w.
 func (w *waits) tappingDialer(dial dialer) dialer {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
@@ -75,7 +78,7 @@ func (c *tappedConn) take(b []byte) (n int) {
 		n = min(len(b), sizeBytes-len(c.size))
 		if c.size = append(c.size, b[:n]...); len(c.size) == sizeBytes {
 			c.left, c.size, c.response = int(binary.BigEndian.Uint32(c.size)), c.size[:0], nil
-			c.capturing = c.left <= tappedResponseMax && c.version.Load() != notProduce && c.waits.closely.Load()
+			c.capturing = c.left <= tappedResponseMax && c.version.Load() != notProduce
 		}
 		return n
 	}
@@ -84,7 +87,7 @@ func (c *tappedConn) take(b []byte) (n int) {
 		return n
 	}
 	if c.response = append(c.response, b[:n]...); c.left == 0 {
-		c.waits.noteRefusal(retriableErrorIn(c.response, int16(c.version.Load())))
+		c.waits.noteResponse(c.response, int16(c.version.Load()))
 	}
 	return n
 }
@@ -95,23 +98,62 @@ type retriableError struct {
 	message string
 }
 
-// retriableErrorIn returns the first retriable error with a message in an encoded Produce response, or the zero
-// value if there is none.
-func retriableErrorIn(answer []byte, version int16) retriableError {
+// reason is the message of an error that the client does not retry.
+type reason struct {
+	refusedAt
+	message string
+}
+
+// refusedAt identifies a refusal. The topic is empty if the response has only its id.
+type refusedAt struct {
+	topic     string
+	topicID   [16]byte
+	partition int32
+	code      int16
+}
+
+// noteResponse keeps the messages of the errors in an encoded Produce response.
+func (w *waits) noteResponse(answer []byte, version int16) {
 	r := kmsg.ProduceResponse{Version: version}
 	header := 4 // the correlation id
 	if r.IsFlexible() {
 		header++ // a flexible header adds an empty tagged field section
 	}
 	if len(answer) < header || r.ReadFrom(answer[header:]) != nil {
-		return retriableError{}
+		return
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); kerr.IsRetriable(err) && display.Deref(p.ErrorMessage) != "" {
-				return retriableError{err, *p.ErrorMessage}
+			switch err, message := kerr.ErrorForCode(p.ErrorCode), display.Deref(p.ErrorMessage); {
+			case err == nil || message == "":
+			case kerr.IsRetriable(err):
+				w.refused = retriableError{err, message}
+			case len(w.reasons) < reasonsMax:
+				w.reasons = append(w.reasons, reason{refusedAt{t.Topic, t.TopicID, p.Partition, p.ErrorCode}, message})
 			}
 		}
 	}
-	return retriableError{}
+}
+
+// reasonFor returns the message with which a broker has refused a record's batch, or "" if it is not known.
+func (w *waits) reasonFor(r *kgo.Record, err error) (message string) {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return ""
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var found refusedAt
+	for _, x := range w.reasons {
+		if x.partition != r.Partition || x.code != code.Code || x.topic != "" && x.topic != r.Topic {
+			continue
+		}
+		if message != "" && x.refusedAt != found { // Two topics have refused, and nothing says which id is the record's.
+			return ""
+		}
+		found, message = x.refusedAt, x.message
+	}
+	return message
 }

@@ -283,7 +283,7 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 	p.counts[f]++
 	switch {
 	case f == produce.Refused && len(p.faults) < faultsShown:
-		p.faults = append(p.faults, in.where+": "+refusal(r, err))
+		p.faults = append(p.faults, in.where+": "+refusal(r, err, p.waits.reasonFor(r, err)))
 	case f == produce.UnknownOutcome && err != nil && p.doubt == "":
 		p.doubt = in.where + ": " + err.Error()
 	case err == nil && in.from >= 0 && in.from != r.Partition && p.o.input.Partition < 0 && !p.moved && !p.finished:
@@ -309,29 +309,31 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 	}
 }
 
-// refusal is why a record was refused, with what can be done about it.
-func refusal(r *kgo.Record, err error) string {
+// refusal says why a record was refused. `reason` is the broker's message about the record's batch, or "".
+func refusal(r *kgo.Record, err error, reason string) string {
 	if produce.LacksPartition(err) {
 		return fmt.Sprintf("topic %s has no partition %d (%v); `holdfast topic alter` adds partitions",
 			display.Clean(r.Topic), r.Partition, err)
 	}
-	if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message, and nothing else gives a write this code
-		return fmt.Sprintf("POLICY_VIOLATION: topic %s takes no writes here: it is a mirror, is closed by `holdfast mirror move-back`, "+
-			"or is being restored. `%s` says which. Write to its source, or wait for the promotion or the restore",
-			display.Clean(r.Topic), shell.Holdfast("topic describe", display.Clean(r.Topic)))
+	text := err.Error()
+	if code, ok := errors.AsType[*kerr.Error](err); ok && reason != "" {
+		text = code.Message + ": the broker says of its batch: " + strings.TrimSuffix(display.Clean(reason), ".") + "."
 	}
-	const schemaHint = " If the topic validates schema ids, use --encode with a schema of its own subject."
-	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
-		return err.Error() + schemaHint + " If it is compacted (cleanup.policy), it needs a key in every record: " +
-			"use -k KEY, or %k in -f. An empty key counts as none."
-	}
-	if errors.Is(err, kerr.InvalidRecord) {
-		return err.Error() + " The fault may be in another record of its batch." + schemaHint
+	switch {
+	case errors.Is(err, kerr.PolicyViolation) && reason == "": // A transaction is refused before it sends a batch.
+		return fmt.Sprintf("POLICY_VIOLATION: topic %s takes no writes here. `%s` says why.", display.Clean(r.Topic),
+			shell.Holdfast("topic describe", display.Clean(r.Topic)))
+	case errors.Is(err, kerr.PolicyViolation):
+		return fmt.Sprintf("%s See `%s`.", text, shell.Holdfast("topic describe", display.Clean(r.Topic)))
+	case errors.Is(err, kerr.InvalidRecord) && strings.Contains(reason, "schema id"):
+		return text + " Use --encode."
+	case errors.Is(err, kerr.InvalidRecord) && strings.Contains(reason, "ompacted"):
+		return text + " Use -k KEY, or %k in -f. An empty key counts as none."
 	}
 	if f, ok := errors.AsType[*failure.Failure](connect.Explain(nil, err)); ok && f.Fix != "" {
-		return err.Error() + " " + f.Fix
+		return text + " " + f.Fix
 	}
-	return err.Error()
+	return text
 }
 
 func (p *producing) stop() {

@@ -29,6 +29,7 @@ type waits struct {
 	broker  string
 	last    string
 	refused retriableError // the last one that had a message
+	reasons []reason       // oldest first
 	// idAnswers counts the answers to InitProducerId since the client last got further. It asks again only after a refusal.
 	idAnswers int
 }
@@ -61,15 +62,6 @@ func (w *waits) noteText(text string) {
 	}
 	w.mu.Lock()
 	w.last = text
-	w.mu.Unlock()
-}
-
-func (w *waits) noteRefusal(r retriableError) {
-	if r.err == nil {
-		return
-	}
-	w.mu.Lock()
-	w.refused = r
 	w.mu.Unlock()
 }
 
