@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/shell"
 )
@@ -224,11 +225,25 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 	return nil
 }
 
-// warnOfSetting prints a warning if a changed share group setting will not work as intended: the dead letter topic
-// cannot accept dead letters, or share.auto.offset.reset is set for a group that already has start offsets.
+func isForShareGroups(key string) bool {
+	return strings.HasPrefix(key, "share.") || strings.HasPrefix(key, "errors.deadletterqueue.")
+}
+
+// isConsumerGroup reports whether the group is known to exist, and to be no share group.
+func isConsumerGroup(ctx context.Context, adm *kadm.Client, group string) bool {
+	s, err := plan.OffsetStateOf(ctx, adm, group)
+	return err == nil && s.Exists && !s.IsShare
+}
+
+// warnOfSetting prints a warning if a changed share group setting will not work as intended: the group is a consumer
+// group, the dead letter topic cannot accept dead letters, or share.auto.offset.reset is set for a group that already has
+// start offsets.
 func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) {
 	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
 	case value == "":
+	case isForShareGroups(c.Name) && isConsumerGroup(ctx, adm, group):
+		a.Talk("warning: %s has no effect, because only share groups use it, and %s is a consumer group",
+			display.Clean(c.Name), display.Clean(group))
 	case c.Name == config.DeadLetterTopicKey:
 		a.warnOfDeadLetterTopic(ctx, adm, group, value)
 	case c.Name == config.ShareResetKey:

@@ -51,6 +51,8 @@ An offset outside the partition becomes its first or last offset, as in Kafka. U
 number without @ is never a time, and is refused if it is beyond every end and looks like one. Without
 --topic, the offsets are reset in all topics for which the group has committed offsets.
 
+A reset erases the metadata that was committed with the offsets. The plan quotes it.
+
 A share group's offsets are reset in the same way; its current offset is that of its first
 unfinished record. The group forgets which later records it has finished, and their delivery counts.
 AGAIN and SKIPPED are upper bounds. A group that does not exist yet becomes a consumer group, or
@@ -105,7 +107,8 @@ type seekRow struct {
 	To        int64  `json:"to"`
 	Again     int64  `json:"again"`   // records that will be read once more
 	Skipped   int64  `json:"skipped"` // records that will never be read
-	Result    string `json:"result"`  // would-seek, moved, failed
+	Erased    string `json:"erased_metadata,omitempty"`
+	Result    string `json:"result"` // would-seek, moved, failed
 	Error     string `json:"error,omitempty"`
 	Cluster   string `json:"cluster"` // its profile and address
 }
@@ -150,6 +153,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		a.Talk("warning: AGAIN may be too low: %v", move.Unknown)
 	}
 	a.warnOfPastRetention(ctx, move.Steps)
+	a.warnOfErasedMetadata(move.Steps)
 	result := "would-seek"
 	if o.yes {
 		if err := move.Apply(ctx, adm); err != nil {
@@ -161,13 +165,27 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	var firstErr error
 	for _, step := range move.Steps {
 		r := seekRow{Group: group, Topic: step.Topic, Partition: step.Partition, From: step.From, To: step.To, Again: step.Again,
-			Skipped: step.Skipped, Result: result, Cluster: a.Target}
+			Skipped: step.Skipped, Erased: step.Erased, Result: result, Cluster: a.Target}
 		if step.Err != nil {
 			r.Result, r.Error, firstErr = "failed", step.Err.Error(), display.CmpOr(firstErr, step.Err)
 		}
 		rows = append(rows, r)
 	}
 	return a.printSeek(rows, o, firstErr)
+}
+
+// warnOfErasedMetadata quotes the metadata of the first few offsets that have any. Apache Beam's exactly-once sink, for
+// one, cannot start without it.
+func (a *app) warnOfErasedMetadata(steps []plan.Step) {
+	steps = slices.DeleteFunc(slices.Clone(steps), func(s plan.Step) bool { return s.Erased == "" })
+	if len(steps) == 0 {
+		return
+	}
+	a.Talk("warning: the reset erases the metadata of %s, in which an application may keep its state; -O json has all of it",
+		units.Plural(len(steps), "offset"))
+	for _, s := range steps[:min(len(steps), display.SomeShown)] {
+		a.Talk("  topic %s partition %d: %.200q", display.Clean(s.Topic), s.Partition, s.Erased)
+	}
 }
 
 func createdAs(s plan.GroupOffsetState) string {

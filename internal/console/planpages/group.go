@@ -84,6 +84,7 @@ type resetPlan struct {
 	Pager          console.Pager
 	Again, Skipped int64
 	Open           int    // Open counts the partitions in which the reset skips the first records of an open transaction.
+	Erased         int    // Erased counts the offsets whose metadata the reset erases.
 	Export         string // Export is the CLI command that saves the current offsets to a file.
 	IsShare        bool
 	Date           string // Date is the target date, if the offsets are reset to a timestamp.
@@ -137,9 +138,12 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (dia
 		if step.Open >= 0 {
 			shown.Open++
 		}
+		if step.Erased != "" {
+			shown.Erased++
+		}
 	}
 	return dialog.Proposal{Plan: shown, LossKinds: m.Kinds(), Unknown: m.Unknown, Command: line, Button: "Reset the offsets",
-		Destructive: shown.Skipped > 0, Next: console.GroupURL(s.Group), Notice: "The offsets were reset.",
+		Destructive: shown.Skipped > 0 || shown.Erased > 0, Next: console.GroupURL(s.Group), Notice: "The offsets were reset.",
 		Apply: func() error { return applyReset(r, m) }}, nil
 }
 

@@ -258,7 +258,10 @@ func move(d fixture) {
 		"end&partitions=,", "end&topic=gone"} {
 		d.want(d.b.Get(form+bad), http.StatusUnprocessableEntity, "Reset offsets to")
 	}
-	shown := d.get(form+"end", "No record is skipped")
+	withState := kadm.Offsets{}
+	withState.Add(kadm.Offset{Topic: "moved", At: 4, LeaderEpoch: -1, Metadata: "seq=19"})
+	d.must(d.Admin.CommitAllOffsets(d.t.Context(), group, withState))
+	shown := d.get(form+"end", "No record is skipped", "erases the metadata of 1 offset", "seq=19")
 	d.write("moved", 0)
 	d.want(d.confirm(shown, ""), http.StatusConflict, grown, "will never read 1 record")
 	d.commit("model", "moved", 3)

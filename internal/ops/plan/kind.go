@@ -26,6 +26,8 @@ const (
 	// PartialTransaction means that a group will miss the first records of an open transaction. Of is the topic.
 	PartialTransaction
 	NoUndelete // NoUndelete means that a deleted topic is not, or may not be, kept for undeletion.
+	// OffsetMetadata means that the metadata of committed offsets is erased. Of is their topic.
+	OffsetMetadata
 )
 
 // Kind describes a loss without its record count. While producers write, the counts of a plan grow but its kinds

@@ -120,6 +120,7 @@ type Step struct {
 	From      int64 // From is the current committed offset, or -1 if there is none.
 	To        int64
 	Metadata  string // Metadata is committed with the offset. A share group has none.
+	Erased    string // Erased is the metadata of the current offset, which the reset replaces.
 	Again     int64  // Again is the number of records that the group will read a second time.
 	Skipped   int64  // Skipped is the number of records that the group will never read.
 	Open      int64  // Open is the first offset of an open transaction whose first records the group will miss, or -1.
@@ -154,16 +155,16 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 			if err := cmp.Or(start.Err, end.Err); err != nil || !ok || !ok2 {
 				return m, position.InPartition(topic, number, cmp.Or[error](err, kerr.UnknownTopicOrPartition))
 			}
-			from := int64(-1)
+			from, erased := int64(-1), ""
 			if c, ok := s.Committed.Lookup(topic, number); ok && c.Err == nil {
-				from = c.At
+				from, erased = c.At, c.Metadata
 			} else if ok {
 				m.Unknown = cmp.Or(m.Unknown, position.InPartition(topic, number, c.Err))
 			}
 			_, noStable := offsetOf(all.Ends, topic, number)
 			m.Unknown = cmp.Or(m.Unknown, noStable)
 			step := stepOf(from, wanted[topic][number], span{start.Offset, end.Offset}, end.Offset-all.Held(topic, number))
-			step.Topic, step.Partition = topic, number
+			step.Topic, step.Partition, step.Erased = topic, number, erased
 			if q, ok := shareOffsets.Lookup(topic, number); ok && q.StartOffset >= 0 {
 				m.Unknown = cmp.Or(m.Unknown, step.adjustForShare(q, span{start.Offset, end.Offset}))
 			}
@@ -211,6 +212,7 @@ func (m OffsetReset) Kinds() (kinds []Kind) {
 		basis = fmt.Appendf(basis, "%s %d %d\n", s.Topic, s.Partition, s.From)
 		note(s.Skipped > 0, Kind{SkippedRecords, s.Topic})
 		note(s.Again > 0, Kind{RepeatedRecords, s.Topic})
+		note(s.Erased != "", Kind{OffsetMetadata, s.Topic})
 		note(s.Open >= 0, Kind{PartialTransaction, s.Topic})
 	}
 	return append(kinds, Kind{Basis, string(basis)})

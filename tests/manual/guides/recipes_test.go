@@ -22,7 +22,7 @@ func TestRecipes(t *testing.T) {
 		rig.Missing(t, "jq", "install Debian's package jq")
 	}
 	s := besideThreeBrokers(t)
-	s.Varying = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T][\d:.]+`)
+	s.Varying = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T][\d:.]+|holdfast-[0-9a-f-]{36}`)
 	s.Type(t, "recipes.md before #run-kafka-connect")
 }
 
