@@ -43,6 +43,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{config.DeadLettersKey: new("true")}, "dlq.missing")
 	d.must(err)
 	d.shows(page, "Dead letters 1", "Redeliveries 0", "Expired locks 0")
+	d.shows("/groups", "1 dead letter so far")
 }
 
 // A failover or a restore brings the dead letters, but not the group's total.

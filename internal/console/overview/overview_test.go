@@ -89,6 +89,13 @@ func TestOverview_ListsTheRisksOfClients(t *testing.T) {
 	c.Browser().Await("/", "acks=0")
 }
 
+func TestOverview_UnfoldsItsOnlyWarning(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, Pages())
+	b := c.Browser()
+	c.Await("the warnings are unfolded", func() bool { return strings.Contains(b.Get("/").Body, `id="warnings" open>`) })
+}
+
 func TestBetween(t *testing.T) {
 	before := sample{1: {Started: 1, BytesIn: 100, Acks: map[int64]int64{1000: 5, 64000: 7}},
 		2: {Started: 1}, 3: {Started: 1, BytesIn: 9000}}
