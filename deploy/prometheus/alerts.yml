@@ -238,7 +238,7 @@ groups:
         expr: max by (job, consumergroup) (holdfast_group_rebalance_storm) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Consumer group {{ $labels.consumergroup }} keeps rebalancing: see holdfast group describe"
+          summary: "Consumer group {{ $labels.consumergroup }} keeps rebalancing while records wait: see holdfast group describe"
 
       # The counts of a share group move to another broker with its coordinator, so these compare the counts of all brokers.
       - alert: HoldfastQueueGivesUp
@@ -269,8 +269,10 @@ groups:
 
       - alert: HoldfastQueueOld
         # A timestamp may be an old event time, so the age must also grow with the clock, as it does while the record waits.
+        # A group without workers may be a scheduled job between two runs.
         expr: max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds) > 3600
           and max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds - holdfast_queue_oldest_age_seconds offset 5m) > 240
+          and on (job, consumergroup) max by (job, consumergroup) (kafka_consumergroup_members) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -244,7 +244,7 @@ tests:
         alertname: HoldfastRebalanceStorm
         exp_alerts:
           - exp_labels: {job: holdfast, consumergroup: billing, severity: warning}
-            exp_annotations: {summary: "Consumer group billing keeps rebalancing: see holdfast group describe"}
+            exp_annotations: {summary: "Consumer group billing keeps rebalancing while records wait: see holdfast group describe"}
       - {eval_time: 9m, alertname: HoldfastRebalanceStorm}
 
   - name: records that a queue gives up or lets expire warn for half an hour, and old counts at a new coordinator do not
@@ -298,11 +298,15 @@ tests:
             exp_annotations: {summary: "Locks of share group slow keep expiring in jobs, so its jobs run again"}
       - {eval_time: 55m, alertname: HoldfastQueueLocksExpire}
 
-  - name: a waiting job and a stuck queue warn when they last, and old event times do not
+  - name: a waiting job and a stuck queue warn when they last, and old event times or a group without workers do not
     interval: 1m
     input_series:
       - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 3000+60x30 0x5}
       - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="replay",topic="events"}', values: 90000x35}
+      - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="nightly",topic="jobs"}', values: 3000+60x35}
+      - {series: 'kafka_consumergroup_members{job="holdfast",instance="a",consumergroup="workers"}', values: 2x35}
+      - {series: 'kafka_consumergroup_members{job="holdfast",instance="a",consumergroup="replay"}', values: 2x35}
+      - {series: 'kafka_consumergroup_members{job="holdfast",instance="a",consumergroup="nightly"}', values: 0x35}
       - {series: 'holdfast_queue_stuck_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0 1 1 0x6 2x10 0x15}
       - {series: 'holdfast_queue_unknown_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0x24 1x11}
     alert_rule_test:
