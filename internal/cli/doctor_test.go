@@ -152,7 +152,10 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	p.fixAndVerify("large", "near-retention")
 	p.write("trimmed", 0, 2)
 	p.run("topic trim trimmed --offset 5 --yes").want(t, 0)
-	p.applyFixes("trimmed", "behind-retention")
+	p.applyFixes("trimmed", "behind-retention") // The doctor only points to `group describe`, which has the seek.
+	const seek = "group seek g-trimmed --topic trimmed -p 0 --to start"
+	p.run("group describe g-trimmed").want(t, 0, "holdfast "+seek+"\n")
+	p.run(seek+" --yes").want(t, 0)
 	p.fixAndVerify("trimmed", "missed-records")
 	p.write("careless", 0, -1, kgo.RequiredAcks(kgo.NoAck()), kgo.DisableIdempotentWrite())
 	p.fixAndVerify("careless", "no-acks")

@@ -19,10 +19,10 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 	at("topic trim shop --offset 3 --yes").want(t, 0)
 	await(t, "the gap is stored", func() bool { return strings.Contains(at("group describe billing").out, "has missed 2 offsets") })
 	at("group seek billing --to end --yes").want(t, 0)
-	const seek = "holdfast group seek billing --topic shop -p 0 --to 3 --yes"
+	const seek = "holdfast group seek billing --topic shop -p 0 --to 3\n"
 	at("group describe billing").want(t, 0, "1 to 2", "trim", "3 to 4", seek, "holdfast group accept billing")
 	at("group describe billing -O json").want(t, 0, `"cause": "trim"`, `"first_offset": 1`, `"possibly_skipped"`)
-	at("doctor --topic shop").want(t, 10, `group "billing" has missed records`, seek)
+	at("doctor --topic shop").want(t, 10, `group "billing" has missed records`, "holdfast group describe billing")
 	at("group accept nobody --yes").want(t, 1)
 	at("group accept billing --topic other --yes").want(t, 0, "no missed records")
 	at("group accept billing --dry-run").want(t, 0, "would-accept (2 missed offsets")

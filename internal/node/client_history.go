@@ -1,8 +1,11 @@
 package node
 
 import (
+	"slices"
+
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -12,9 +15,15 @@ import (
 // These constants limit the storms that a broker reports to health, and the conflicts in its transaction report.
 const maxStormChecks, maxConflicts = 10, 100
 
+// storms returns the groups that keep rebalancing while records wait for them.
+func (n *Node) storms() []clienthistory.Storm {
+	all := n.coord.Storms(n.broker.Confirmer().Stamp())
+	return slices.DeleteFunc(all, func(s clienthistory.Storm) bool { return !s.DelaysRecords(n.charts.EarlierEnds) })
+}
+
 func (n *Node) fillRebalances(v *admin.View) {
 	v.Rebalances.ByReason, v.Rebalances.RefusedJoins = n.coord.EventCounts()
-	storms := n.coord.Storms(n.broker.Confirmer().Stamp())
+	storms := n.storms()
 	for _, s := range storms[:min(len(storms), maxGroupSeries)] {
 		v.Rebalances.Storms = append(v.Rebalances.Storms, s.Group)
 	}
@@ -23,9 +32,10 @@ func (n *Node) fillRebalances(v *admin.View) {
 // stormChecks returns warnings about the groups that keep rebalancing. They name no member, because their readers may
 // lack permission to describe the group.
 func (n *Node) stormChecks() (list []finding.Finding) {
-	storms := n.coord.Storms(n.broker.Confirmer().Stamp())
+	storms := n.storms()
 	for _, s := range storms[:min(len(storms), maxStormChecks)] {
-		list = append(list, finding.RebalanceStorm.Newf("members of group %q keep leaving or rejoining, at least %d times in %s. See `%s`",
+		list = append(list, finding.RebalanceStorm.Newf("records wait while members of group %q keep leaving or rejoining, at least "+
+			"%d times in %s. See `%s`",
 			s.Group, s.Count, units.Millis(int64(s.Last-s.First)), shell.Holdfast("group describe", s.Group)))
 	}
 	return list

@@ -39,9 +39,8 @@ func (n *Node) missedChecks() (list []finding.Finding) {
 		if x.IsNamed {
 			named = ", which retention.groups names,"
 		}
-		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %s of topic %s. See `%s`; `%s` ends this warning", x.Group,
-			named, units.Plural(x.Offsets, "offset"), x.Topic, shell.Holdfast("group describe", x.Group),
-			shell.Holdfast("group accept", x.Group)))
+		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %s of topic %s. See `%s`", x.Group,
+			named, units.Plural(x.Offsets, "offset"), x.Topic, shell.Holdfast("group describe", x.Group)))
 	}
 	return list
 }

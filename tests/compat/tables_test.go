@@ -60,10 +60,6 @@ func running(c client, script string) client {
 	return c
 }
 
-// frequentRestarts is true of the full run, which stops a program up to four times in a minute.
-var frequentRestarts = quiet.Allowance{Source: quiet.Groups, Codes: []string{"members leaving"},
-	Reason: "the test keeps stopping and starting the application"}
-
 // restoreMax is the limit on the bytes that a program may read to restore its table.
 const restoreMax = 1_000_000
 
@@ -76,7 +72,6 @@ func TestTablesAreRestored(t *testing.T) {
 		}
 		t.Run(a.name, func(t *testing.T) {
 			t.Parallel()
-			a.allowed = append(slices.Clone(a.allowed), frequentRestarts)
 			began, b, p := time.Now(), bench{client: a.client, version: a.version()}, install(t, a.client)
 			c := counting{counter: a, counts: map[string]int{}, rng: rand.New(rand.NewPCG(rig.Seed(t), 0))}
 			b.feature(t, "compacted changelog restores a table", func(t *testing.T) (err error) {

@@ -8,7 +8,8 @@ import (
 
 const findingsIntro = "This page says what to do about each line of [`holdfast cluster health`](../guide/health.md) and each " +
 	"[finding of the doctor](#findings-of-the-doctor). The codes are stable, and appear in " +
-	"[JSON and metrics](health.md#codes-and-severities). In the lines, `...` stands for names and numbers."
+	"[JSON and metrics](health.md#codes-and-severities). In the lines, `...` stands for names and numbers. A warning " +
+	"about an application's behaviour states the harm that a broker has seen."
 
 func writeFindings(p *page) error {
 	p.add("# Findings\n\n%s", findingsIntro)
@@ -40,5 +41,9 @@ func findingRow(k *finding.Kind) []string {
 	if len(lines) == 0 && k.Check != "" {
 		lines = []string{k.Check + ": ..."}
 	}
-	return []string{code(k.Code), severities, code(lines...), k.Meaning, k.Remedy}
+	meaning := k.Meaning
+	if k.Harm != "" {
+		meaning += " Harm: " + string(k.Harm) + "."
+	}
+	return []string{code(k.Code), severities, code(lines...), meaning, k.Remedy}
 }

@@ -38,11 +38,12 @@ coordinator has seen the record arrive at another time. Offsets that were delete
 the group read them are counted as expired unread.
 
 Below the offsets come the latest joins, departures and refusals (-O wide shows more, with member ids),
-and each cause of the lag with its evidence and its remedy.
+and what was seen about the lag: for example, which offset has not moved since when, with the command
+that reads its record. A departure shows whether the member had committed progress, and the reason it gave.
 
 Records that the group has missed are listed with the time and the cause until you run
 "group accept", even after later commits. If the group may have skipped records that still exist,
-the output includes the command that resets its offsets to them.
+the output includes the command that plans a reset to them.
 
 While a transaction is open, read_committed consumers stop at STABLE, the last stable
 offset. STABLE-LAG counts up to there, and the transaction is named with its age.

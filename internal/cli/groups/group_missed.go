@@ -48,7 +48,8 @@ func (a *app) printMissed(g lag.Group) error {
 	}
 	text := strings.Join(older, "")
 	if len(seeks) > 0 {
-		text += "To read what is still there, stop its consumers and run:\n  " + strings.Join(seeks, "\n  ") + "\n"
+		text += "To read what is still there, stop its consumers, check this plan, and apply it with --yes:\n  " +
+			strings.Join(seeks, "\n  ") + "\n"
 	}
 	_, err := fmt.Fprintf(a.Streams.Out, "%sThis is shown until you run: %s\n", text, g.AcceptCommand())
 	return err

@@ -123,7 +123,7 @@ func (a *app) warnOfUnknownLag(list []lag.Group) (isPartial bool) {
 			len(noAge), units.Plural(len(list), "group"), display.SomeNames(noAge))
 	}
 	if len(noRead) > 0 {
-		a.Talk("warning: you lack Read on a topic of %s, so it was not checked whether consumers are behind or stalled there",
+		a.Talk("warning: you lack Read on a topic of %s, so it was not checked whether consumers are behind there",
 			display.SomeNames(noRead))
 	}
 	return len(noLag)+len(noAge) > 0

@@ -35,7 +35,7 @@ func (t DescribedTopic) waitingLine() string {
 // seeksText introduces the `group seek` commands that `topic recover` suggests, and explains why they are needed.
 const seeksText = "New records get the offsets of the lost ones. From feature level 19 on, groups that had read further go back by\n" +
 	"themselves. Below it they would skip those records, and retention would delete them: after the recovery, stop the\n" +
-	"consumers of each group in retention.groups, and run:"
+	"consumers of each group in retention.groups, check these plans, and apply them with --yes:"
 
 // seeksAfter returns `group seek` commands for the groups in retention.groups, so that they skip no records after
 // the partition is truncated to the offset truncateAt.
@@ -46,7 +46,7 @@ func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, pa
 	}
 	for _, s := range plan.CommitsOf(ctx, adm, topic, settings[topic].Waiting().Groups) {
 		lines = append(lines, commandHere(a, "group seek", s.Group).
-			With("--topic", topic, "-p", partition, "--to", seekTarget(s, partition, truncateAt), "--yes").String())
+			With("--topic", topic, "-p", partition, "--to", seekTarget(s, partition, truncateAt)).String())
 	}
 	return lines
 }

@@ -15,6 +15,8 @@ type Kind struct {
 	Others   []Severity
 	// Meaning and Remedy are Markdown, with links that are relative to docs/reference.
 	Meaning, Remedy string
+	// Harm is set if the kind diagnoses an application's behaviour, which is a warning only for harm that a broker has seen.
+	Harm Harm
 	// Lines quotes the messages for the reference page, with "..." for names and numbers. A kind with a Check needs none.
 	Lines []string
 
@@ -31,6 +33,17 @@ type Kind struct {
 	// it has the severity NotReady, and other brokers must not rely on this one; see healthcheck.AvailabilityOf.
 	Cause string
 }
+
+// Harm is what a broker must have seen before it warns of an application. Whatever else it sees of one is a fact, which
+// `group describe` and `producer describe` show to whoever asks.
+type Harm string
+
+// These are the only kinds of harm. The reference page quotes them.
+const (
+	RefusedRequests Harm = "the brokers refuse requests"
+	UnreadLost      Harm = "records were lost unread, or soon will be"
+	RecordsWait     Harm = "records wait while their group cannot work"
+)
 
 // New returns a finding of this kind.
 func (k *Kind) New(text string) Finding { return k.With(Finding{Text: text}) }

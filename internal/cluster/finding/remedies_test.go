@@ -12,7 +12,6 @@ var lossyAdvice = regexp.MustCompile(`(?i)\b(abort|resolve|seek|trim|delete|purg
 // whyNoHealthyApplication says, for each kind whose remedy matches lossyAdvice, why following it harms no healthy
 // application.
 var whyNoHealthyApplication = map[string]string{
-	"behind-retention":          "the group's next records are deleted, and the seek goes back",
 	"corrupt-data":              "only if every replica is corrupt",
 	"deleted-topics-incomplete": "only for a damaged replica of a deleted topic",
 	"diverged":                  "replicas have different records",
@@ -32,7 +31,7 @@ var whyNoHealthyApplication = map[string]string{
 	"mirror-missed-records":     "the source has deleted the records already",
 	"mirror-missed-tombstones":  "the mirror has fallen behind the source's compaction",
 	"mirror-name-taken":         "two topics compete for one name",
-	"missed-records":            "the group has missed records, and the seek goes back",
+	"missing-topic":             "accepting only ends the warning",
 	"no-controller":             "most controllers are down",
 	"no-leader":                 "the partition is offline",
 	"old-copies-kept":           "only after a loss",
@@ -47,6 +46,15 @@ var whyNoHealthyApplication = map[string]string{
 	"unread-records":            "the disk is nearly full, and the topic refuses writes",
 	"unsafe-setting":            "the word names no command",
 	"upgrade-unfinished":        "finishing an upgrade removes no record",
+}
+
+func TestRemedies_NeverChangeAGroupOrConfirmThemselves(t *testing.T) {
+	forbidden := regexp.MustCompile(`group (seek|delete|offset-delete)|--yes`)
+	for k := range Kinds {
+		if found := forbidden.FindString(k.Remedy); found != "" {
+			t.Errorf("the remedy of %s has %q, want a pointer to a command that only shows", k, found)
+		}
+	}
 }
 
 func TestRemedies_LoseRecordsOnlyWithAReason(t *testing.T) {

@@ -11,11 +11,12 @@ var (
 	GroupMemory = clients.declare(Kind{Code: "group-memory", Severity: Warning, Others: []Severity{Problem}, Check: "group memory",
 		Meaning: "Groups are near [their limit](../guide/groups.md#limits).",
 		Remedy:  "Delete unused ones, lower `offsets.retention.minutes`, or give the container more memory."})
-	RebalanceStorm = clients.declare(Kind{Code: "rebalance-storm", Severity: Warning,
+	RebalanceStorm = clients.declare(Kind{Code: "rebalance-storm", Severity: Warning, Harm: RecordsWait,
 		Check: "rebalances", Alert: "HoldfastRebalanceStorm", NamesClients: true,
 		Meaning: "A consumer group has [kept rebalancing](../guide/groups.md#find-out-why-a-group-rebalances) for three minutes.",
-		Remedy:  "`group describe` names the members and the cause."})
+		Remedy:  "`group describe` shows who left when, and which offsets do not move."})
 	StuckShareGroup = clients.declare(Kind{Code: "stuck-queue", Severity: Warning, Check: "queues", Alert: "HoldfastQueueStuck",
+		Harm: RecordsWait,
 		Meaning: "A share group has [been stuck](../guide/queues.md#when-a-queue-is-stuck) for 30 s. It loses nothing, and a rolling " +
 			"restart may continue.",
 		Remedy: "Apply the printed fix."})
@@ -23,7 +24,7 @@ var (
 		Check: "producer memory", Alert: "HoldfastManyProducers",
 		Meaning: "Producer state uses over half of `producer.state.max.bytes`. This is a warning until new producers must wait.",
 		Remedy:  "[Find the application](../guide/sizing.md#producers)."})
-	DroppedRecords = clients.declare(Kind{Code: "dropped-records", Severity: Warning, Others: []Severity{Passing},
+	DroppedRecords = clients.declare(Kind{Code: "dropped-records", Severity: Warning, Harm: RefusedRequests, Others: []Severity{Passing},
 		Lines:   []string{"dropped records: ..."},
 		Meaning: "Records sent with `acks=0` were rejected, and are lost.",
 		Remedy:  "[Fix the producer](../guide/producers.md), and run `producer accept`."})
@@ -36,10 +37,12 @@ var (
 	ProducersUnlisted = clients.declare(Kind{Code: "producers-unlisted", Severity: Warning, Lines: []string{"producer errors: ..."},
 		Meaning: "The list of producers is incomplete: over ten have errors, or a broker has not reported.",
 		Remedy:  "Run `producer list --errors`."})
-	MissingTopic = clients.declare(Kind{Code: "missing-topic", Severity: Warning, Lines: []string{"missing topic: ..."},
+	MissingTopic = clients.declare(Kind{Code: "missing-topic", Severity: Warning, Harm: RefusedRequests,
+		Lines: []string{"missing topic: ..."},
 		Meaning: "A client [asks for a topic that does not " +
 			"exist](../guide/producers.md#a-client-asks-for-a-topic-that-does-not-exist).",
-		Remedy: "Create it, or correct the name or the ACLs. The warning ends two minutes after the last request."})
+		Remedy: "Run `topic undelete` if the line names a deletion. Otherwise create it, or correct the name or the ACLs. If the " +
+			"client no longer needs it, run `producer accept`."})
 	TransactionInDoubt = clients.declare(Kind{Code: "transaction-in-doubt", Severity: Problem,
 		Check: "transactions", Alert: "HoldfastTransactionInDoubt",
 		Meaning: "A transaction's outcome may be lost.",
@@ -49,9 +52,9 @@ var (
 		Meaning: "A transaction [does not end](../guide/exactly-once.md#a-stuck-transaction).",
 		Remedy:  "Run the printed command."})
 	SharedTransactionalID = clients.declare(Kind{Code: "shared-transactional-id", Severity: Warning, Check: "transactional ids",
-		NamesClients: true,
-		Meaning:      "[Two producers](../guide/exactly-once.md#two-producers-with-one-id) keep fencing each other.",
-		Remedy:       "Give each its own `transactional.id`. `txn describe` names both hosts."})
+		NamesClients: true, Harm: RefusedRequests,
+		Meaning: "[Two producers](../guide/exactly-once.md#two-producers-with-one-id) keep fencing each other.",
+		Remedy:  "Give each its own `transactional.id`. `txn describe` names both hosts."})
 	TransactionsRefused = clients.declare(Kind{Code: "transactions-refused", Severity: Problem,
 		Check: "transactions", Alert: "HoldfastTransactionsRefused",
 		Meaning: "A coordinator cannot load, write, or accept new ids.",

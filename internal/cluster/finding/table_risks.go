@@ -32,20 +32,20 @@ var (
 	NoAcks = risks.declare(Kind{Code: "no-acks", Severity: Warning, Others: []Severity{Passing},
 		Meaning: "A producer has used `acks=0` since a broker's last start, and never learns of a loss.",
 		Remedy:  "Give it `acks=all`, then set `acks.policy=reject`."})
-	NearRetention = risks.declare(Kind{Code: "near-retention", Severity: Warning, Others: []Severity{Passing},
+	NearRetention = risks.declare(Kind{Code: "near-retention", Severity: Warning, Harm: UnreadLost, Others: []Severity{Passing},
 		Meaning: "Unread records are at 80 % of the retention, or of the time limit for which they are [kept for the " +
 			"group](../guide/retention.md#keep-records-until-they-are-read). This is only advice if no member reads them, or " +
 			"if even the newest record has an old timestamp.",
 		Remedy: "Start the consumers, or keep the records longer."})
-	BehindRetention = risks.declare(Kind{Code: "behind-retention", Severity: Warning, Others: []Severity{Passing},
+	BehindRetention = risks.declare(Kind{Code: "behind-retention", Severity: Warning, Harm: UnreadLost, Others: []Severity{Passing},
 		Meaning: "A group's next records are deleted, and a reset to the latest offset would skip the rest. This is a " +
 			"warning only if `missed-records` is one.",
-		Remedy: "`group seek G --topic T --to start --yes`"})
-	NoDeadLetters = risks.declare(Kind{Code: "no-dead-letters", Severity: Warning,
+		Remedy: "`group describe G` shows how to keep the rest."})
+	NoDeadLetters = risks.declare(Kind{Code: "no-dead-letters", Severity: Warning, Harm: UnreadLost,
 		Meaning: "A share group without a dead letter topic has dropped failed records.",
 		Remedy: "`topic create dlq.T --set errors.deadletterqueue.group.enable=true`, then `group config set G " +
 			"errors.deadletterqueue.topic.name=dlq.T`"})
-	DeadLetterTopicMissing = risks.declare(Kind{Code: "dead-letters-missing", Severity: Warning,
+	DeadLetterTopicMissing = risks.declare(Kind{Code: "dead-letters-missing", Severity: Warning, Harm: RecordsWait,
 		Meaning: "The dead letter topic does not exist, so failed records never finish.",
 		Remedy:  "`topic undelete D`, or create it as for `no-dead-letters`."})
 	MirrorBehind = risks.declare(Kind{Code: "mirror-behind", Severity: Warning,

@@ -162,11 +162,11 @@ var (
 	UnknownGroup = retention.declare(Kind{Code: "unknown-group", Severity: Warning, Check: "unread records", Cause: "unknown-group",
 		Meaning: "`retention.groups` names a group that does not exist.",
 		Remedy:  "Start its consumers, or correct the name."})
-	MissedRecords = retention.declare(Kind{Code: "missed-records", Severity: Warning, Others: []Severity{Passing},
+	MissedRecords = retention.declare(Kind{Code: "missed-records", Severity: Warning, Harm: UnreadLost, Others: []Severity{Passing},
 		Check: "missed records", Alert: "HoldfastGroupMissedRecords", NamesClients: true,
 		Meaning: "A group has [missed records](../guide/groups.md#what-a-group-has-missed). This is a warning if the group has " +
 			"members in the topic, has committed there since, or is in `retention.groups`. Otherwise it is only the doctor's advice.",
-		Remedy: "Run `group seek` if they still exist, then `group accept`."})
+		Remedy: "`group describe` shows which, how to read those that still exist, and how to end the report."})
 	CompactionLate = retention.declare(Kind{Code: "compaction-late", Severity: Warning,
 		Check: "compaction", Alert: "HoldfastCompactionLate",
 		Meaning: "Compaction has failed or is behind, so the partitions grow.",

@@ -9,6 +9,19 @@ import (
 	"holdfast/tests/harness/goldentest"
 )
 
+// A broker cannot know what an application intends, so a warning about one needs harm that the broker has seen.
+func TestKinds_WarnOfAnApplicationOnlyForHarm(t *testing.T) {
+	// These are about the brokers' own state and limits, transactions, or failed sends.
+	others := []*Kind{GroupsUnloaded, OffsetsTopicUncreatable, GroupMemory, ProducerMemory, FailedSends, ProducersUnlisted,
+		TransactionInDoubt, TransactionStuck, TransactionsRefused, MarkerUnreadable, LongTransaction, TransactionTopicUncreatable,
+		ManyTransactionalIDs, SchemasUnloaded, SchemaMemory}
+	for _, k := range slices.Concat(clients.Kinds, []*Kind{MissedRecords, NearRetention, BehindRetention, NoDeadLetters}) {
+		if k.Severity >= Warning && k.Harm == "" && !slices.Contains(others, k) {
+			t.Errorf("%s states no harm: give it one, or show it as a fact in a describe command", k)
+		}
+	}
+}
+
 // Scripts, alert rules and other versions read these names, so the golden file may only gain lines.
 func TestGolden_TheTableIsCompleteAndKeepsItsNames(t *testing.T) {
 	var lines []string

@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
@@ -187,7 +186,7 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 	name := "group " + strconv.QuoteToGraphic(readers[0].Group)
 	aboutTo := "retention is about to delete records that " + name + " has not read"
 	near := finding.NearRetention.With(finding.Finding{Text: aboutTo,
-		Fix: "get the group's consumers going, or delete the group if nobody needs it; until then keep more"})
+		Fix: "if the group needs them, get its consumers going, and keep more until then"})
 	if len(old) > 0 {
 		near.Why = fmt.Sprintf("they are older than %.0f %% of retention.ms, which is %s", 100*warningAt, units.Millis(t.RetentionMs))
 		near.Commands, near.Partitions = []string{alterCommand(t.Name, "retention.ms", units.ExactMillis(enough.ms))}, old
@@ -203,11 +202,10 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 		list = append(list, near.As(bySize))
 	}
 	if len(expired) > 0 {
-		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--yes")
-		f := finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{seek.String()},
+		f := finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{describeCommand(readers[0].Group)},
 			Text: name + " has missed records, and can skip those that are left when it starts",
 			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
-			Fix:  "stop the group's consumers, and reset its offsets to the oldest record that is left"})
+			Fix:  "if the group needs the records that are left, this shows how to keep them"})
 		if !t.warnsOfMissed(readers[0].Group) {
 			f.Severity = finding.Passing
 			if !slices.ContainsFunc(t.Missed, func(m Missed) bool { return m.Group == readers[0].Group }) {

@@ -17,9 +17,8 @@ type Missed struct {
 	Group   string
 	Offsets int64
 	Causes  []string
-	// Seeks holds the commands that reset the group's offsets back to records that it may have skipped and that
-	// still exist.
-	Seeks []string
+	// MayHaveSkipped is true if the group may have skipped records that still exist.
+	MayHaveSkipped bool
 	// MayBeAbandoned is true if nothing shows that the group is still in use. Its findings are then only advice.
 	MayBeAbandoned bool
 }
@@ -34,6 +33,10 @@ type GroupRetention struct {
 func (t *Topic) waitsFor(group string) bool {
 	return t.Waiting != nil && slices.Contains(t.Waiting.Groups, group)
 }
+
+// describeCommand is what a finding prints in place of a seek. A broker does not know what a group's offsets mean to
+// its application, which may keep state in their metadata.
+func describeCommand(group string) string { return shell.Holdfast("group describe", group).String() }
 
 // missedFindings returns a finding for each group that has missed records. It omits groups with a committed offset
 // that is still below a log start offset, because their BehindRetention finding says the same and names the first
@@ -50,11 +53,11 @@ func missedFindings(t *Topic) (list []finding.Finding) {
 		f := finding.MissedRecords.With(finding.Finding{Text: "group " + strconv.QuoteToGraphic(m.Group) + " has missed records",
 			Why: units.PluralAs(m.Offsets, "offset was", "offsets were") + " not committed in time (" +
 				strings.Join(m.Causes, ", ") + ")",
-			Fix:      fmt.Sprintf("`%s` shows which; accept that when it is dealt with", shell.Holdfast("group describe", m.Group)),
+			Fix:      fmt.Sprintf("`%s` shows which; accept that when it is dealt with", describeCommand(m.Group)),
 			Commands: []string{shell.Holdfast("group accept", m.Group).With("--topic", t.Name).String()}})
-		if len(m.Seeks) > 0 {
+		if m.MayHaveSkipped { // Accepting would remove the only note of where to go back to.
 			f.Why += ", and it may have skipped records that are still there"
-			f.Fix, f.Commands = "stop the group's consumers, go back, and then accept the rest", slices.Concat(m.Seeks, f.Commands)
+			f.Fix, f.Commands = "this shows which, and how to read them", []string{describeCommand(m.Group)}
 		}
 		if m.MayBeAbandoned {
 			f.Severity = finding.Passing

@@ -9,6 +9,21 @@ import (
 	"holdfast/internal/cluster/risk"
 )
 
+func TestAssess_OffersNoSeekAndNoAcceptWhileRecordsCanBeSaved(t *testing.T) {
+	for name, change := range map[string]func(*risk.Topic){
+		"will skip": func(t *risk.Topic) {
+			t.Readers = []risk.GroupPosition{{Group: "g", Committed: 1, Start: 3, FirstRecent: 3, End: 9}}
+		},
+		"has skipped": func(t *risk.Topic) { t.Missed = []risk.Missed{{Group: "g", Offsets: 2, MayHaveSkipped: true}} },
+	} {
+		r := risk.Assess(three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) { change(t) }))
+		got := fmt.Sprint(r.Summary())
+		if !strings.Contains(got, "skip") || !strings.Contains(got, "[holdfast group describe g]") || strings.Contains(got, "accept") {
+			t.Errorf("%s: %s; want a word about the skip, and only `group describe`", name, got)
+		}
+	}
+}
+
 func TestAssess_GroupsThatRetentionWaitsFor(t *testing.T) {
 	for _, c := range []struct {
 		waiting     risk.GroupRetention

@@ -88,16 +88,16 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 		"warning no-acks": three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.Writers = []risk.WeakAcksProducer{{Acks: 1}, {}}
 		}),
-		"until then keep more holdfast topic alter t --set retention.ms=20d": three(
+		"keep more until then holdfast topic alter t --set retention.ms=20d": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 				t.RetentionMs, t.Readers = week,
 					[]risk.GroupPosition{{Group: "g", Committed: 4, FirstRecent: 5, End: 9, Oldest: 240 * time.Hour}}
 			}),
-		"until then keep more holdfast topic alter t --set retention.bytes=2000": three(
+		"keep more until then holdfast topic alter t --set retention.bytes=2000": three(
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 				t.RetentionBytes, t.Readers = 1000, []risk.GroupPosition{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
 			}),
-		`holdfast group seek $'g\n;' --topic t -p 0 --to start --yes`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
+		`holdfast group describe $'g\n;'`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.Readers = []risk.GroupPosition{{Group: "g\n;", Committed: 1, Start: 3, FirstRecent: 3, End: 9}}
 		}),
 	} {

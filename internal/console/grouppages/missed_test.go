@@ -19,6 +19,6 @@ func TestGroup_ShowsWhatItHasMissed(t *testing.T) {
 	d.must(err)
 	d.shows("/group?name=billing", "The group has missed 3 offsets", "2 to 4", "trim")
 	d.commit("billing", "orders", 10)
-	d.shows("/group?name=billing", "5 to 9", "holdfast group seek billing --topic orders -p 0 --to 5 --yes",
+	d.shows("/group?name=billing", "5 to 9", "holdfast group seek billing --topic orders -p 0 --to 5",
 		"holdfast group accept billing", "The group has nothing left to read")
 }

@@ -92,6 +92,8 @@ type Event struct {
 	MaxPollMs int32           `json:"max_poll_interval_ms,omitempty"`
 	SessionMs int32           `json:"session_timeout_ms,omitempty"`
 	IsLast    bool            `json:"-"` // IsLast is true if the group has no other member.
+	// HasProgressed says whether a member that joined or departed has advanced a committed offset. It is nil if unknown.
+	HasProgressed *bool `json:"progressed,omitempty"`
 }
 
 // IsDeparture reports whether the member has gone because of something that its own application did.
@@ -105,11 +107,7 @@ func (e Event) IsPollTimeout() bool {
 		e.Kind == Left && (strings.Contains(e.ClientReason, "poll timeout") || strings.Contains(e.ClientReason, "max.poll.interval"))
 }
 
-// MayBePollTimeout is also true if the member left without a reason after more than its max.poll.interval.ms.
-// librdkafka sends no reason, and the consumer protocol has no field for one.
-func (e Event) MayBePollTimeout() bool {
-	return e.IsPollTimeout() || e.Kind == Left && e.ClientReason == "" && e.Time-e.JoinedAt >= kafka.Timestamp(e.MaxPollMs)
-}
+func (e Event) isProgress() bool { return e.HasProgressed != nil && *e.HasProgressed }
 
 // lastHeard returns when a departed member was last known to run.
 func (e Event) lastHeard() kafka.Timestamp {

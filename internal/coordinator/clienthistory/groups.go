@@ -9,7 +9,7 @@ import (
 const (
 	eventsKept     = 12
 	refusalsKept   = 4   // Refusals have a list of their own, so that a client that retries cannot displace the rebalances.
-	eventBytes     = 288 // eventBytes is an upper bound on the size of an Event without its strings.
+	eventBytes     = 296 // eventBytes is an upper bound on the size of an Event without its strings.
 	linesPerMinute = 10  // linesPerMinute limits the log lines of one group.
 	linesPerCall   = 64
 
@@ -32,8 +32,6 @@ type history struct {
 	// of any size is therefore one round, whereas a crash loop has one round for each crash.
 	rounds     Streak
 	departures []Event // the departures of the latest rounds
-	// churn counts the rounds since the group last shut down cleanly, as a scheduled job does after each run.
-	churn Streak
 	// rejoins counts the rebalances that members have requested in quick succession while nobody joined or left.
 	rejoins  Streak
 	budget   LogBudget
@@ -93,6 +91,36 @@ func (t *Groups) AddFenced(group, member string, now kafka.Timestamp) {
 	}
 }
 
+// AddProgress records that a member has committed an offset beyond the previous one. A transactional producer may name
+// no member, and then the progress of all is unknown.
+func (t *Groups) AddProgress(group, member string) {
+	h := t.groups.get(group)
+	if h == nil {
+		return
+	}
+	if join := h.joinOf(member); join != nil && !join.isProgress() {
+		join.HasProgressed = new(true)
+	}
+	for i := 0; member == "" && i < len(h.events); i++ {
+		if h.events[i].Kind == Joined {
+			h.events[i].HasProgressed = nil
+		}
+	}
+}
+
+// joinOf returns the event with which a member entered the group, or nil if it is not kept.
+func (h *history) joinOf(member string) *Event {
+	if len(member) > maxText {
+		member = Clip(member)
+	}
+	for i := range slices.Backward(h.events) {
+		if e := &h.events[i]; e.Kind == Joined && e.Member == member {
+			return e
+		}
+	}
+	return nil
+}
+
 // Forget drops the history of a deleted group.
 func (t *Groups) Forget(group string) {
 	t.groups.remove(group)
@@ -119,7 +147,13 @@ func (h *history) add(e Event) {
 	default:
 		h.rejoins = Streak{}
 	}
+	if e.Kind == Joined {
+		e.HasProgressed = new(false)
+	}
 	if e.IsDeparture() {
+		if join := h.joinOf(e.Member); join != nil {
+			e.HasProgressed = join.HasProgressed
+		}
 		h.addDeparture(e)
 	}
 	h.events = appendBounded(h.events, e, eventsKept)
@@ -139,14 +173,15 @@ func (h *history) addRefusal(e Event) {
 	h.refusals = appendBounded(h.refusals, e, refusalsKept)
 }
 
+// addDeparture counts a round, unless the member had done its work. A stated poll timeout always counts.
 func (h *history) addDeparture(e Event) {
-	if !h.rounds.isActive(e.Time) || e.JoinedAt >= h.departures[len(h.departures)-1].lastHeard() {
+	switch {
+	case e.Kind == Left && e.IsLast && !e.IsPollTimeout(): // The group has shut down, as a scheduled job does after each run.
+		h.rounds, h.departures = Streak{}, nil
+	case e.isProgress() && !e.IsPollTimeout():
+	case !h.rounds.isActive(e.Time) || e.JoinedAt >= h.departures[len(h.departures)-1].lastHeard():
 		h.rounds.add(e.Time)
-		h.churn.add(e.Time)
 		h.departures = appendBounded(h.departures, e, repeated)
-	}
-	if e.IsLast && e.Kind == Left && !e.MayBePollTimeout() {
-		h.churn = Streak{}
 	}
 }
 
@@ -171,16 +206,30 @@ func (h *history) bytes() (n int) {
 type Storm struct {
 	Group string
 	Streak
+	// IsPollTimeout is true if the member that left last had exceeded its poll interval, and so held unprocessed records.
+	IsPollTimeout bool
+	Offsets       map[kafka.TopicIDPartition]kafka.Offset // Offsets has the committed offsets. The caller adds them.
 }
 
-// Storms returns the groups that are in a rebalance storm.
+// DelaysRecords reports whether records are known to wait for the group: they were in the log a minute ago, and are not
+// committed yet. A single offset does not count, because it may be a transaction marker.
+func (s Storm) DelaysRecords(endsOf func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd) bool {
+	for p, offset := range s.Offsets {
+		if slices.ContainsFunc(endsOf(p, offset), func(e EarlierEnd) bool { return e.AgeMs >= int64(minute) && e.End > int64(offset)+1 }) {
+			return true
+		}
+	}
+	return s.IsPollTimeout
+}
+
+// Storms returns the groups that keep rebalancing, whether or not records wait for them.
 func (t *Groups) Storms(now kafka.Timestamp) (list []Storm) {
 	isStorm := func(s Streak, count int) bool { return s.hasReached(count, now) && s.Last-s.First >= stormDuration }
 	for name, h := range t.groups.all {
-		if isStorm(h.churn, stormRounds) {
-			list = append(list, Storm{name, h.churn})
+		if isStorm(h.rounds, stormRounds) {
+			list = append(list, Storm{Group: name, Streak: h.rounds, IsPollTimeout: h.departures[len(h.departures)-1].IsPollTimeout()})
 		} else if isStorm(h.rejoins, stormRejoins) {
-			list = append(list, Storm{name, h.rejoins})
+			list = append(list, Storm{Group: name, Streak: h.rejoins})
 		}
 	}
 	return list

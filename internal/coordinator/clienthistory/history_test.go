@@ -42,19 +42,31 @@ func TestGroups_Storms(t *testing.T) {
 	for name, c := range map[string]struct {
 		event   Event
 		period  kafka.Timestamp
+		commits bool // whether each member commits progress
 		isStorm bool
 	}{
-		"crashes":                  {Event{Kind: SessionTimeout, IsLast: true}, minute, true},
-		"the default poll timeout": {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, 7 * minute, true},
-		"a scheduled job":          {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, minute, false},
-		"an hourly deployment":     {Event{Kind: Left}, 60 * minute, false},
-		"a short burst":            {Event{Kind: SessionTimeout}, 2000, false},
-		"a flapping subscription":  {Event{Kind: Resubscribed}, minute, true},
-		"probing by Kafka Streams": {Event{Kind: Rejoined}, 10 * minute, false},
+		"crashes":                  {Event{Kind: SessionTimeout, IsLast: true}, minute, false, true},
+		"a job that just exits":    {Event{Kind: SessionTimeout, IsLast: true}, minute, true, false},
+		"a stated poll timeout":    {Event{Kind: Left, IsLast: true, ClientReason: "poll timeout has expired"}, 7 * minute, true, true},
+		"a sensor":                 {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, 7 * minute, true, false},
+		"one of several sensors":   {Event{Kind: Left, MaxPollMs: 300_000}, 7 * minute, true, false},
+		"one member keeps failing": {Event{Kind: Left}, minute, false, true},
+		"a job that finds nothing": {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, minute, false, false},
+		"an hourly deployment":     {Event{Kind: Left}, 60 * minute, false, false},
+		"a short burst":            {Event{Kind: SessionTimeout}, 2000, false, false},
+		"a flapping subscription":  {Event{Kind: Resubscribed}, minute, false, true},
+		"probing by Kafka Streams": {Event{Kind: Rejoined}, 10 * minute, false, false},
 	} {
 		var groups Groups
-		for range 20 {
+		for i := range 20 {
 			c.event.JoinedAt, c.event.Time = c.event.Time+1000, c.event.Time+c.period
+			c.event.Member = fmt.Sprint("member-", i)
+			if c.event.IsDeparture() {
+				groups.Add("g", Event{Kind: Joined, Time: c.event.JoinedAt, Client: c.event.Client})
+			}
+			if c.commits {
+				groups.AddProgress("g", c.event.Member)
+			}
 			groups.Add("g", c.event)
 		}
 		if got := groups.Storms(c.event.Time + c.period); len(got) > 0 != c.isStorm {
@@ -62,6 +74,26 @@ func TestGroups_Storms(t *testing.T) {
 		}
 		if got := groups.Storms(c.event.Time + 4*c.period); len(got) > 0 {
 			t.Errorf("%s: the storm does not end", name)
+		}
+	}
+}
+
+func TestStorm_DelaysRecordsOnlyIfSomeHaveWaited(t *testing.T) {
+	for name, c := range map[string]struct {
+		ends                []EarlierEnd
+		isPollTimeout, want bool
+	}{
+		"an idle topic":         {ends: []EarlierEnd{{AgeMs: 600_000, End: 10}}},
+		"a transaction marker":  {ends: []EarlierEnd{{AgeMs: 600_000, End: 11}}},
+		"new records":           {ends: []EarlierEnd{{AgeMs: 70_000, End: 10}, {AgeMs: 10_000, End: 50}}},
+		"no samples":            {},
+		"old records":           {ends: []EarlierEnd{{AgeMs: 70_000, End: 50}}, want: true},
+		"a stated poll timeout": {isPollTimeout: true, want: true},
+	} {
+		s := Storm{IsPollTimeout: c.isPollTimeout, Offsets: map[kafka.TopicIDPartition]kafka.Offset{{}: 10}}
+		got := s.DelaysRecords(func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd { return c.ends })
+		if got != c.want {
+			t.Errorf("%s: DelaysRecords = %t, want %t", name, got, c.want)
 		}
 	}
 }

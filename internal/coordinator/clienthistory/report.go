@@ -11,11 +11,10 @@ import (
 type Report struct {
 	Now    kafka.Timestamp `json:"now_ms"` // Now is the coordinator's time, with which the other times can be compared.
 	Events []Event         `json:"events"` // Events are the latest events, oldest first.
-	// Rounds is set while members keep joining and leaving. Departures then has one departure from each of the latest
-	// rounds, and ShutsDown says whether the whole group has stopped cleanly in one of those rounds.
+	// Rounds is set while members keep joining and leaving without progress, or with a poll timeout. Departures then has
+	// one departure from each of the latest rounds.
 	Rounds     Streak  `json:"rounds,omitzero"`
 	Departures []Event `json:"departures,omitempty"`
-	ShutsDown  bool    `json:"shuts_down,omitempty"`
 	// Rejoins is set while the same members keep requesting rebalances.
 	Rejoins Streak `json:"rejoins,omitzero"`
 	// Wait is set while a classic rebalance waits for members.
@@ -99,7 +98,7 @@ func (t *Groups) Report(group string, now kafka.Timestamp) Report {
 	r.Events = slices.Concat(h.events, h.refusals)
 	slices.SortStableFunc(r.Events, func(a, b Event) int { return cmp.Compare(a.Time, b.Time) })
 	if h.rounds.hasReached(repeated, now) {
-		r.Rounds, r.Departures, r.ShutsDown = h.rounds, slices.Clone(h.departures), h.churn.Count < repeated
+		r.Rounds, r.Departures = h.rounds, slices.Clone(h.departures)
 	}
 	// All members of a large group may change their subscriptions at once, which is no repetition.
 	if h.rejoins.hasReached(stormRejoins, now) && h.rejoins.Last-h.rejoins.First >= minute {

@@ -148,6 +148,16 @@ func (g *group) commonProtocols() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(g.supported)), func(name string) bool { return g.supported[name] < len(g.members) })
 }
 
+// noteIfProgress records that a member's commit advances an offset. Call it before the entry replaces that offset.
+func (o *operation) noteIfProgress(g *group, r *CommitRequest, e offsetEntry) {
+	if t := g.offsets[e.tp.Topic]; t != nil {
+		if old, has := t.partitions[e.tp.Partition]; has && old.offset >= e.value.offset {
+			return
+		}
+	}
+	o.history.AddProgress(g.name, r.MemberID)
+}
+
 // unchangedAt returns for at least how many milliseconds the offset has had its value.
 func (c committed) unchangedAt(wall kafka.Timestamp) int64 {
 	return max(0, int64(wall-c.at)) + int64(c.repeatedMs)
@@ -192,6 +202,25 @@ func (m *Machine) Report(now kafka.Timestamp, name string) clienthistory.Report 
 		}
 	}
 	return r
+}
+
+// Storms returns the groups that keep rebalancing, with their committed offsets.
+func (m *Machine) Storms(wall kafka.Timestamp) []clienthistory.Storm {
+	storms := m.history.Storms(wall)
+	if len(storms) == 0 {
+		return nil
+	}
+	m.EachGroup(func(name string, offsets []Position) {
+		i := slices.IndexFunc(storms, func(s clienthistory.Storm) bool { return s.Group == name })
+		if i < 0 {
+			return
+		}
+		storms[i].Offsets = map[kafka.TopicIDPartition]kafka.Offset{}
+		for _, p := range offsets {
+			storms[i].Offsets[kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}] = p.Offset
+		}
+	})
+	return storms
 }
 
 func (o *operation) waitOf(g *group) clienthistory.Wait {

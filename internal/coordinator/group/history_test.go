@@ -91,6 +91,20 @@ func TestHistory_ARepeatedCommitIsNoProgress(t *testing.T) {
 	r.want("unchanged", r.m.Report(r.now, "g").UnchangedMs, "map[t:map[0:15000]]")
 }
 
+func TestHistory_SaysWhetherADepartedMemberHadCommittedProgress(t *testing.T) {
+	r := stableOf(t, testSettings(), "a", "b")
+	r.commit(commitRequest("a", 1, 5))
+	r.commit(commitRequest("b", 1, 5))
+	r.leaveBecause("closing", "a", "b")
+	progressed := map[string]bool{}
+	for _, e := range r.m.Report(r.now, "g").Events {
+		if e.IsDeparture() {
+			progressed[e.Member] = *e.HasProgressed
+		}
+	}
+	r.want("progressed", progressed, "map[a:true b:false]")
+}
+
 // keepAlive lets 20 s pass, in which all members follow the group's rebalances.
 func (r *rig) keepAlive() {
 	for range 4 {

@@ -150,6 +150,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 	}
 	for _, e := range entries {
 		o.noteIfCarriedOver(g, r, e)
+		o.noteIfProgress(g, r, e)
 	}
 	return entries, response
 }

@@ -89,10 +89,10 @@ func (c *Coordinator) EventCounts() (rebalances map[string]int64, refusals int64
 	return rebalances, c.events.refusals
 }
 
-// Storms returns the groups on this broker that are in a rebalance storm, sorted by name.
+// Storms returns the groups on this broker that keep rebalancing, with their offsets, sorted by name.
 func (c *Coordinator) Storms(wall kafka.Timestamp) (all []clienthistory.Storm) {
 	for _, s := range c.host.Shards() {
-		s.Inspect(func(m *groups) { all = append(all, m.History().Storms(wall)...) })
+		s.Inspect(func(m *groups) { all = append(all, m.Storms(wall)...) })
 	}
 	slices.SortFunc(all, func(a, b clienthistory.Storm) int { return cmp.Compare(a.Group, b.Group) })
 	return all

@@ -44,7 +44,7 @@ func (r *groupCollector) addMissed(ctx context.Context, source lag.Source) {
 func missedOf(g *lag.Group, t *risk.Topic, m lag.Missed) risk.Missed {
 	use := healthcheck.GroupUse{IsAwaited: t.Waiting != nil && slices.Contains(t.Waiting.Groups, g.Group), HasResumed: m.HasResumed,
 		HasMembers: slices.ContainsFunc(g.Offsets, func(p lag.PartitionLag) bool { return p.Topic == t.Name && p.Member != "" })}
-	x := risk.Missed{Group: g.Group, Offsets: m.Offsets, Seeks: m.Seeks(), MayBeAbandoned: !use.Warns()}
+	x := risk.Missed{Group: g.Group, Offsets: m.Offsets, MayHaveSkipped: len(m.Seeks()) > 0, MayBeAbandoned: !use.Warns()}
 	for _, gap := range m.Gaps {
 		if !slices.Contains(x.Causes, gap.Cause) {
 			x.Causes = append(x.Causes, gap.Cause)

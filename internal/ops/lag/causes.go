@@ -19,11 +19,7 @@ const (
 	ConsumerRefused
 	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
 	DuplicateInstance
-	// PollTimeout means that members keep leaving after their max.poll.interval.ms. It sets Events.
-	PollTimeout
-	// PoisonRecord means that members keep leaving while the committed offsets do not advance. It sets Events.
-	PoisonRecord
-	MembersLeaving  // MembersLeaving means that members keep leaving for another or an unknown reason. It sets Events.
+	PollTimeout     // PollTimeout means that members keep going for a stated poll timeout. It sets Events.
 	RepeatedRejoins // RepeatedRejoins means that the same members keep requesting rebalances. It sets Events.
 	RebalanceHeldUp // RebalanceHeldUp means that a classic rebalance waits for the members in Group.History.Wait.
 	RefusedJoin     // RefusedJoin means that the coordinator has recently refused clients. It sets Events.
@@ -44,14 +40,11 @@ const (
 	// Undiscovered means that members read other partitions of the same topics, but not these, which were typically
 	// added after the last rebalance. It sets Records.
 	Undiscovered
-	// StalledPartition means that the owner commits progress only in other partitions. It sets the same fields as ConsumerBehind.
-	StalledPartition
-	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields.
+	// HotPartition means that the owner is behind in a partition that gets most records. It sets the same fields as ConsumerBehind.
 	HotPartition
 	// ConsumerBehind means that a consumer was behind at its last commit. It sets Records, BehindMs, and Member if it is one.
 	ConsumerBehind
-	// NoProgress means that records wait at unchanged committed offsets, and that nothing shows whether the owner is
-	// blocked or commits rarely. It sets the same fields.
+	// NoProgress means that records wait at unchanged committed offsets. It sets the same fields.
 	NoProgress
 	ExpiredUnread // ExpiredUnread means that records were deleted before the group read them. It sets Records.
 	// MayHaveExpired means that records may have been deleted before a share group finished them. It sets Records
@@ -90,20 +83,16 @@ const NormalDelay = 10 * time.Second
 
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
-	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{},
-		progressAgeMs: map[string]int64{}}
-	c.list, c.isExplained = g.memberCauses()
+	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{}}
+	c.list = g.memberCauses()
+	c.isHeldUp = slices.ContainsFunc(c.list, func(x Cause) bool { return x.Reason == RebalanceHeldUp })
 	c.noteRefusals()
-	c.isSettled = len(g.eventsWithin(stallAge, clienthistory.Joined, clienthistory.Replaced, clienthistory.SessionTimeout)) == 0
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
 	}
 	for _, p := range g.Offsets {
 		if c.members[p.Member] != nil {
 			c.isRead[p.Topic] = true
-		}
-		if age, ok := c.progressAgeMs[p.Member]; p.UnchangedMs > 0 && (!ok || p.UnchangedMs < age) {
-			c.progressAgeMs[p.Member] = p.UnchangedMs
 		}
 	}
 	for _, p := range g.Offsets {
@@ -133,15 +122,11 @@ type causeCollector struct {
 	at      map[causeKey]int
 	members map[string]*Member
 	isRead  map[string]bool // isRead holds the topics of which a member has a partition.
-	// isExplained is true if a cause that concerns the whole group accounts for the lag of its members.
-	isExplained bool
+	// isHeldUp is true if a rebalance that waits for some members accounts for the lag of all.
+	isHeldUp bool
 	// isRefused is true if the coordinator refuses the group's consumers. `denied` has the topics that members may not read.
 	isRefused bool
 	denied    map[string]bool
-	// isSettled is true if the members have had their partitions for long enough to commit.
-	isSettled bool
-	// progressAgeMs has, for each member, the time since any of its committed offsets last changed.
-	progressAgeMs map[string]int64
 }
 
 type causeKey struct {
@@ -199,7 +184,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		left = readable
 	}
 	switch member := c.members[p.Member]; {
-	case isRefused, c.isExplained && (member != nil || g.State != "Stable"):
+	case isRefused, c.isHeldUp && (member != nil || g.State != "Stable"):
 	case member == nil && (len(g.Members) == 0 || g.State == "Stable") && g.hasOutsideReader(p):
 		if left > 0 && p.wasBehindAtCommit() {
 			c.add(p, Cause{Reason: ConsumerBehind, Records: left})
@@ -214,7 +199,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	case member == nil:
 		c.add(p, Cause{Reason: Unassigned, Records: left})
 	default:
-		if reason, ok := c.ownerReason(p); ok {
+		if reason, ok := g.ownerReason(p); ok {
 			c.add(p, Cause{Reason: reason, Records: left, Member: member})
 		}
 	}

@@ -1,6 +1,7 @@
 package lag
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -14,15 +15,6 @@ import (
 
 // evidenceShown limits the events, and the partitions, that one Explanation describes.
 const evidenceShown = 3
-
-func (g *Group) streakText(s clienthistory.Streak) string {
-	return fmt.Sprintf("at least %d times in the last %s", s.Count, units.Millis(int64(g.History.Now-s.First)))
-}
-
-// firstPartitions returns the offsets of the first few partitions of a cause.
-func (g *Group) firstPartitions(c Cause) []PartitionLag {
-	return g.partitionsAt(c.Places[:min(len(c.Places), evidenceShown)])
-}
 
 func (g *Group) partitionsAt(places []TopicPartition) (list []PartitionLag) {
 	for _, at := range places {
@@ -50,44 +42,33 @@ func (x *Explanation) explainRefusal(c Cause) {
 	}
 }
 
-func (x *Explanation) explainDepartures(g *Group, c Cause) {
-	often, latest := g.streakText(g.History.Rounds), c.Events[0]
-	limit := "max.poll.interval.ms (" + units.Millis(int64(latest.MaxPollMs)) + ")"
-	switch {
-	case c.Reason == PoisonRecord:
-		x.Summary = "Members keep leaving while a committed offset does not advance: " + often
-	case c.Reason == MembersLeaving:
-		x.Summary = "Members keep leaving: " + often
-	case latest.IsPollTimeout():
-		x.Summary = "Members keep leaving because they exceed " + limit + ": " + often
-	default:
-		x.Summary = "Members keep leaving, possibly because they exceed " + limit + ": " + often
-		x.observe("Each left after more than that time and gave no reason. A consumer that is closed looks the same, so check its log.")
-	}
-	for _, p := range g.firstPartitions(c) {
-		x.observeUnchanged(g, p)
-	}
-	if c.Reason == PoisonRecord && len(c.Places) > 1 {
-		x.observe("The broker cannot tell which of these %d partitions makes the members fail.", len(c.Places))
+// observeStandstill says since when the offsets of some partitions have not advanced, the oldest first, and how many
+// members have gone meanwhile. It suggests reading the next record of each.
+func (x *Explanation) observeStandstill(g *Group, partitions []PartitionLag) {
+	slices.SortStableFunc(partitions, func(a, b PartitionLag) int { return cmp.Compare(b.standstillMs(), a.standstillMs()) })
+	for _, p := range partitions[:min(len(partitions), evidenceShown)] {
+		since := time.UnixMilli(int64(g.History.Now) - p.UnchangedMs).UTC().Format(time.RFC3339)
+		departures := ""
+		if n := g.departuresDuring(p); n > 0 {
+			departures = fmt.Sprintf(" At least %s left while the next record waited.", units.PluralAs(n, "member has", "members have"))
+		}
+		x.observe("The committed offset of %s has been %d since %s (%s) or earlier, with %s waiting.%s", p.label(), p.Committed, since,
+			units.Millis(p.UnchangedMs), units.Plural(p.Lag, "record"), departures)
+		x.suggest(readCommand(p, 1))
 	}
 }
 
-// observeUnchanged says since when the committed offset of p has not advanced, and suggests reading the record there.
-func (x *Explanation) observeUnchanged(g *Group, p PartitionLag) {
-	since := time.UnixMilli(int64(g.History.Now) - p.UnchangedMs).UTC().Format(time.RFC3339)
-	x.observe("The committed offset of %s has been %d since %s (%s) or earlier, with %s waiting.", p.label(), p.Committed, since,
-		units.Millis(p.UnchangedMs), units.Plural(p.Lag, "record"))
-	x.suggest(readCommand(p, 1))
-}
-
-// observeLastMove says for how long none of a cause's committed offsets has changed, if the coordinator knows that.
-func (x *Explanation) observeLastMove(g *Group, c Cause) {
-	var ages []int64
-	for _, p := range g.partitionsAt(c.Places) {
-		ages = append(ages, p.UnchangedMs)
-	}
-	if len(ages) > 0 && slices.Min(ages) >= time.Minute.Milliseconds() {
-		x.observe("The committed offsets of these partitions have not changed for %s.", units.Millis(slices.Min(ages)))
+// observeUnowned says for how long the offsets of partitions without an owner have not changed. It names those at which
+// several members have come and gone.
+func (x *Explanation) observeUnowned(g *Group, c Cause) {
+	all := g.partitionsAt(c.Places)
+	if tried := slices.DeleteFunc(slices.Clone(all), func(p PartitionLag) bool { return g.departuresDuring(p) < 2 }); len(tried) > 0 {
+		x.observeStandstill(g, tried)
+	} else if len(all) > 0 {
+		last := slices.MinFunc(all, func(a, b PartitionLag) int { return cmp.Compare(a.UnchangedMs, b.UnchangedMs) })
+		if last.UnchangedMs >= time.Minute.Milliseconds() {
+			x.observe("The committed offsets of these partitions have not changed for %s.", units.Millis(last.UnchangedMs))
+		}
 	}
 }
 
@@ -121,18 +102,13 @@ func (x *Explanation) explainMemberLag(g *Group, c Cause) {
 		who = c.Member.label()
 	}
 	switch c.Reason {
-	case StalledPartition, NoProgress:
+	case NoProgress:
 		x.Summary = fmt.Sprintf("%s is in the group, but has recently committed no progress in %s", who, PartitionsText(c.Places))
-		for _, p := range g.firstPartitions(c) {
-			x.observeUnchanged(g, p)
-		}
+		x.observeStandstill(g, g.partitionsAt(c.Places))
 		x.observe("The owner is member %s.", display.Clean(c.Member.Member))
-		if c.Reason == StalledPartition {
-			x.observe("It does commit progress in another partition.")
-		}
 	case HotPartition:
 		x.Summary = fmt.Sprintf("One partition gets most records of its topic, and %s is %s behind", who, units.Millis(c.BehindMs))
-		for _, p := range g.firstPartitions(c) {
+		for _, p := range g.partitionsAt(c.Places[:min(len(c.Places), evidenceShown)]) {
 			const sample = 20
 			x.observe("In the last %s, %s got %d of the topic's %d records (%d%%).", units.Millis(p.Hot.WindowMs), p.label(),
 				p.Hot.Records, p.Hot.TopicRecords, 100*p.Hot.Records/p.Hot.TopicRecords)

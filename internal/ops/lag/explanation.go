@@ -2,6 +2,7 @@ package lag
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/internal/coordinator/clienthistory"
@@ -25,8 +26,6 @@ var reasonNames = map[Reason]string{
 	ConsumerRefused:        "consumer refused",
 	DuplicateInstance:      "duplicate instance id",
 	PollTimeout:            "poll timeout",
-	PoisonRecord:           "possible poison record",
-	MembersLeaving:         "members leaving",
 	RepeatedRejoins:        "repeated rebalances",
 	RebalanceHeldUp:        "rebalance held up",
 	RefusedJoin:            "join refused",
@@ -38,7 +37,6 @@ var reasonNames = map[Reason]string{
 	Rebalancing:            "rebalancing",
 	Unassigned:             "not assigned",
 	Undiscovered:           "not discovered",
-	StalledPartition:       "stalled partition",
 	HotPartition:           "hot partition",
 	ConsumerBehind:         "consumer behind",
 	NoProgress:             "no progress committed",
@@ -55,7 +53,7 @@ var reasonNames = map[Reason]string{
 // IsObservation reports whether the reason only states what was seen, so that a healthy application can have it too.
 func (r Reason) IsObservation() bool {
 	return slices.Contains([]Reason{NoMembers, OpenTransaction, PendingOffsets, PendingRevocation, Rebalancing, Unassigned, Undiscovered,
-		ConsumerBehind, NoProgress, NoShareState, NoCommit}, r)
+		RepeatedRejoins, HotPartition, ConsumerBehind, NoProgress, SlowShareGroup, NoShareState, NoCommit}, r)
 }
 
 // String returns the name under which the manual lists the reason.
@@ -65,9 +63,6 @@ var remedies = map[Reason]string{
 	ConsumerRefused:   "Correct what the error names, and restart the consumers that have stopped.",
 	DuplicateInstance: "Give each process its own group.instance.id, or stop one of them.",
 	PollTimeout:       "If processing is slow, poll fewer records at a time (max.poll.records), or raise max.poll.interval.ms.",
-	PoisonRecord: "Check the application's log, because a crash for another reason looks the same. A failing record is at the " +
-		"committed offset or soon after it.",
-	MembersLeaving: "Check the application's log for crashes, restarts, long pauses and network errors.",
 	RepeatedRejoins: "Check whether the application keeps changing its subscription, or whether topics that match its pattern " +
 		"keep being created and deleted.",
 	RebalanceHeldUp: "A member that still sends heartbeats is busy or blocked between two polls: take a thread dump, or restart it. " +
@@ -84,18 +79,16 @@ var remedies = map[Reason]string{
 		"read the topic, check the application's subscription.",
 	Undiscovered: "Consumers discover an added partition at their next metadata refresh, which takes up to five minutes by default. " +
 		"To assign the partitions sooner, restart a member. If the partitions stay unassigned, check the group's assignor.",
-	StalledPartition: "The member may be blocked at a record, or may have paused the partition. Check its log and the next " +
-		"record, or restart it.",
-	NoProgress: "The member may be blocked, commit rarely, or have only aborted records left. If it should have committed by " +
-		"now, check its log and the next record.",
+	NoProgress: "The member may be blocked, fail at a record, commit rarely, or have only aborted records left. If it should " +
+		"have committed by now, check its log and the next records.",
 	HotPartition: "More members will not help, because only one reads a partition. Look for a frequent key, and spread its " +
 		"records over more keys, or process them faster.",
 	ConsumerBehind: "If the lag falls, the consumer is catching up. Otherwise it is slower than the producers, and more consumers " +
 		"help, up to one for each partition.",
 	ExpiredUnread: "Retention or DeleteRecords removed the records. The lag still includes them. The consumers resume according to " +
-		"auto.offset.reset. With latest, they also skip the remaining records.",
+		"auto.offset.reset. With latest, they also skip the remaining records, unless you stop them and seek to the log start.",
 	BeyondEnd: "The offsets were set by hand, or a recovery discarded records. The group may never read new records below these " +
-		"offsets. Reset the group's offsets.",
+		"offsets. Stop the consumers, and reset the offsets, for example to the log start.",
 	NoCommit: "The consumers' auto.offset.reset decides where the group starts, except in a partition that was added after the " +
 		"group's first commit in the topic. If members have been reading for a while, check their enable.auto.commit.",
 	NoAnswer: "No broker reported the end offsets of these partitions. The table of partitions shows the reason for each.",
@@ -127,13 +120,15 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.explainRefusedConsumer(c)
 	case DuplicateInstance, RefusedJoin:
 		x.explainRefusal(c)
-	case PollTimeout, PoisonRecord, MembersLeaving:
-		x.explainDepartures(g, c)
+	case PollTimeout:
+		x.Summary = "Members keep exceeding their max.poll.interval.ms (" + units.Millis(int64(c.Events[0].MaxPollMs)) + ")"
 	case RepeatedRejoins:
-		x.Summary = "Members keep asking for rebalances: " + g.streakText(g.History.Rejoins)
+		s := g.History.Rejoins
+		x.Summary = fmt.Sprintf("Members have asked for at least %d rebalances in the last %s", s.Count,
+			units.Millis(int64(g.History.Now-s.First)))
 	case RebalanceHeldUp:
 		x.explainWait(g.History.Wait)
-	case StalledPartition, HotPartition, ConsumerBehind, NoProgress:
+	case HotPartition, ConsumerBehind, NoProgress:
 		x.explainMemberLag(g, c)
 		x.observeAccess(g, c)
 	case NoMembers, Unassigned, NoCommit:
@@ -163,7 +158,7 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 			records = "at least " + records
 		}
 		x.Summary = "The group has no members, with " + records + " left to read"
-		x.observeLastMove(g, c)
+		x.observeUnowned(g, c)
 	case OpenTransaction:
 		x.Summary = "An open transaction holds back " + records
 		if c.By == nil {
@@ -181,19 +176,35 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		}
 	case Rebalancing:
 		x.Summary = "The group is rebalancing: " + records + " in partitions that have no owner yet"
+		x.observeUnowned(g, c)
 	case Unassigned:
 		x.Summary = "No member is assigned partitions with " + units.Plural(c.Records, "unread record")
-		x.observeLastMove(g, c)
+		x.observeUnowned(g, c)
 	case Undiscovered:
 		x.Summary = "The members read the topic, but not its partitions with " + units.Plural(c.Records, "unread record")
 	case ExpiredUnread:
 		x.Summary = "Expired unread: " + units.Plural(c.Records, "offset") + " deleted before the group committed them"
+		x.suggestStart(g, c)
 	case BeyondEnd:
 		x.Summary = "The group has committed offsets beyond the end of " + partitions
+		x.suggestStart(g, c)
 	case NoCommit:
 		x.Summary = "The group has committed nothing in " + partitions + " with records"
 	case NoAnswer:
 		x.Summary = "The lag of " + partitions + " is unknown"
+	}
+}
+
+// suggestStart suggests a seek to the log start of those of the cause's partitions that hold records.
+func (x *Explanation) suggestStart(g *Group, c Cause) {
+	byTopic := map[string][]int32{}
+	for _, p := range g.partitionsAt(c.Places) {
+		if p.Start < p.End && !g.IsShare() {
+			byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
+		}
+	}
+	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+		x.suggest(g.seekCommand(topic, display.Joined(byTopic[topic], ","), "start"))
 	}
 }
 

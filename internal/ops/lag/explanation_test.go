@@ -30,10 +30,12 @@ func stableGroup(p PartitionLag, events ...history.Event) *Group {
 }
 
 func explained(g *Group) (names, text string) {
+	var list []string
 	for _, c := range g.Causes() {
-		names, text = names+c.Reason.String(), text+fmt.Sprint(g.ExplainCause(c))
+		list = append(list, c.Reason.String())
+		text += fmt.Sprint(g.ExplainCause(c))
 	}
-	return names, text
+	return strings.Join(list, ", "), text
 }
 
 func TestExplainCause_TellsIncidentsApart(t *testing.T) {
@@ -43,6 +45,8 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 		return history.Event{Kind: history.Refused, Code: kafka.ErrUnreleasedInstanceID, Other: history.Client{Member: of, Host: "/h1"}}
 	}
 	refused := history.Event{Kind: history.Refused, Code: kafka.ErrInconsistentGroupProtocol}
+	empty := stableGroup(at(0, 90, unchanged, unowned), crash)
+	empty.Members, empty.State = nil, "Empty"
 	waiting := stableGroup(stuck)
 	waiting.History.Wait.ElapsedMs = 20_000
 	waiting.History.Wait.Add(history.Client{Member: "m"}, 0)
@@ -51,15 +55,19 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 		cause, text string
 	}{
 		"Java polls late": {stableGroup(stuck, history.Event{Kind: history.Left, ClientReason: "consumer poll timeout has expired."}),
-			"poll timeout", "leaving because they exceed"},
-		"librdkafka polls late": {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "poll timeout", "possibly"},
-		"crashes at a record":   {stableGroup(stuck, crash), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
-		"closes at a record":    {stableGroup(stuck, closed), "possible poison record", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+			"poll timeout, no progress committed", "keep exceeding their max.poll.interval.ms"},
+		"librdkafka polls late": {stableGroup(stuck, history.Event{Kind: history.Left, MaxPollMs: 6000}), "no progress committed",
+			"At least 3 members have left"},
+		"crashes at a record": {stableGroup(stuck, crash), "no progress committed", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"closes at a record":  {stableGroup(stuck, closed), "no progress committed", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"between two crashes": {empty, "no members", "[holdfast consume t -p 0 -o 90 -n 1 -O jsonl]"},
+		"crashes after a pause": {stableGroup(at(0, 90, func(p *PartitionLag) { p.UnchangedMs, p.progress.IntervalMs = 60_000, 500_000 }),
+			crash), "no progress committed", "At least 3 members have left"},
 		"a job and an old event": {g: stableGroup(at(0, 90, unchanged,
 			func(p *PartitionLag) { p.BehindMs, p.WaitedMs = 20_000, 0 }), closed)},
 		"a job before aborted records": {stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.mayBeAborted = true }), closed),
 			"no progress committed", "-o 90:100 -n 1 -O jsonl --read-committed"},
-		"crashes with progress":  {stableGroup(at(0, 90), crash), "members leaving", "app at h2 stopped sending heartbeats"},
+		"crashes with progress":  {g: stableGroup(at(0, 99, young, moving), crash)},
 		"commits nothing":        {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
 		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
 		"hot":                    {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
@@ -78,6 +86,32 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 	}
 }
 
+func TestEventText_SaysWhatWasSeenOfADeparture(t *testing.T) {
+	for want, e := range map[string]history.Event{
+		"app at h left after 5s, having committed progress": {Time: 6000, HasProgressed: new(true)},
+		"app at h left after 12s, without committing progress; it gave no reason, and its max.poll.interval.ms is 10s": {
+			Time: 13_000, HasProgressed: new(false)},
+		`app at h left after 12s; the client says "closing"`: {Time: 13_000, ClientReason: "closing"},
+	} {
+		e.Kind, e.ClientID, e.Host, e.JoinedAt, e.MaxPollMs = history.Left, "app", "/h", 1000, 10_000
+		if got := EventText(e); got != want {
+			t.Errorf("EventText = %q, want %q", got, want)
+		}
+	}
+}
+
+func TestExplainCause_SuggestsASeekWithoutConfirmingIt(t *testing.T) {
+	for name, p := range map[string]PartitionLag{
+		"expired unread": at(0, 10, young, func(p *PartitionLag) { p.Start = 50 }),
+		"beyond the end": at(0, 200, func(p *PartitionLag) { p.Lag = 0 }),
+	} {
+		const want = "[holdfast group seek 'my group' --topic t -p 0 --to start]"
+		if cause, text := explained(stableGroup(p)); cause != name || !strings.Contains(text, want) {
+			t.Errorf("%q: %s; want %q with %s", cause, text, name, want)
+		}
+	}
+}
+
 func TestCauses_BlameAMemberOnlyWithEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
 		behind, unchanged, otherUnchanged int64 // in seconds
@@ -88,7 +122,7 @@ func TestCauses_BlameAMemberOnlyWithEvidence(t *testing.T) {
 		"long after a rare commit":  {290, 290, 290, "m", "no progress committed"},
 		"idle at the last commit":   {40, 3600, 50, "m", "no progress committed"},
 		"another member commits":    {55, 55, 1, "n", "no progress committed"},
-		"commits another partition": {55, 55, 1, "m", "stalled partition"},
+		"commits another partition": {55, 55, 1, "m", "no progress committed"},
 		"behind at its last commit": {300, 15, 15, "m", "consumer behind"},
 	} {
 		p, other := at(0, 90), at(1, 100)

@@ -86,6 +86,9 @@ func EventText(e clienthistory.Event) string {
 	if e.Kind == clienthistory.Left && e.JoinedAt > 0 {
 		text += " after " + units.Millis(int64(e.Time-e.JoinedAt))
 	}
+	if e.IsDeparture() && e.HasProgressed != nil {
+		text += map[bool]string{true: ", having committed progress", false: ", without committing progress"}[*e.HasProgressed]
+	}
 	if e.Code != kafka.ErrNone {
 		text += " with " + e.Code.String()
 	}
@@ -103,6 +106,8 @@ func EventText(e clienthistory.Event) string {
 	}
 	if e.ClientReason != "" {
 		text += fmt.Sprintf("; the client says %q", e.ClientReason)
+	} else if e.Kind == clienthistory.Left && e.MaxPollMs > 0 && e.Time-e.JoinedAt >= kafka.Timestamp(e.MaxPollMs) {
+		text += "; it gave no reason, and its max.poll.interval.ms is " + units.Millis(int64(e.MaxPollMs))
 	}
 	return text
 }

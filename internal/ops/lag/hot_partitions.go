@@ -63,7 +63,7 @@ func (g *Group) topicsBehind() (topics map[string][]*PartitionLag, windowMs int6
 			}
 		}
 		if g.IsShare() || len(partitions) < 2 || behindMs < NormalDelay.Milliseconds() ||
-			!every(partitions, func(p *PartitionLag) bool { return p.End >= 0 && !p.avoidsStore }) {
+			slices.ContainsFunc(partitions, func(p *PartitionLag) bool { return p.End < 0 || p.avoidsStore }) {
 			delete(topics, topic)
 			continue
 		}

@@ -225,7 +225,12 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 	if to >= end {
 		return ""
 	}
-	return shell.Holdfast("group seek", g.Group).With("--topic", topic, "-p", x.Partition, "--to", to, "--yes").String()
+	return g.seekCommand(topic, x.Partition, to).String()
+}
+
+// seekCommand returns a command that only shows its plan, because a seek erases the metadata of the offsets.
+func (g *Group) seekCommand(topic string, partitions, to any) shell.Command {
+	return shell.Holdfast("group seek", g.Group).With("--topic", topic, "-p", partitions, "--to", to)
 }
 
 // acceptVersion is the first version of DeleteGroups with tagged fields.

@@ -80,10 +80,19 @@ func (g *Group) keepsUpIn(p PartitionLag) bool {
 	return !slices.ContainsFunc(p.progress.Ends, func(e clienthistory.EarlierEnd) bool { return e.End > next && e.AgeMs >= allowedMs })
 }
 
-// hasWaited reports whether the committed offset has been unchanged, with a readable record after it, for so long. Many
-// clients never commit past aborted records, so a transactional record does not count.
-func (p PartitionLag) hasWaited(ms int64) bool {
-	return p.hasReadableRecord() && !p.mayBeAborted && min(p.UnchangedMs, p.WaitedMs) >= max(ms, 1)
+// standstillMs returns for how long a readable record has waited at an unchanged committed offset, or at most 0.
+func (p PartitionLag) standstillMs() int64 {
+	waitsForTransaction := p.IsHeld() && p.Committed == p.Stable
+	if p.Lag <= 0 || p.Committed < p.Start || waitsForTransaction {
+		return 0
+	}
+	return min(p.UnchangedMs, p.BehindMs)
+}
+
+// departuresDuring counts the members that have gone during the standstill of p, as far as the history has them.
+func (g *Group) departuresDuring(p PartitionLag) int {
+	events := g.eventsWithin(time.Duration(p.standstillMs())*time.Millisecond, clienthistory.RebalanceKinds...)
+	return len(slices.DeleteFunc(events, func(e clienthistory.Event) bool { return !e.IsDeparture() }))
 }
 
 // wasBehindAtCommit reports whether the next record had already waited when the offset last changed.
@@ -91,19 +100,11 @@ func (p PartitionLag) wasBehindAtCommit() bool {
 	return p.UnchangedMs > 0 && p.WaitedMs-p.UnchangedMs >= stallAge.Milliseconds()
 }
 
-func (p PartitionLag) hasReadableRecord() bool {
-	waitsForTransaction := p.IsHeld() && p.Committed == p.Stable
-	return p.Lag > 0 && p.Committed >= p.Start && !waitsForTransaction
-}
-
 // ownerReason says what is known about the lag of a partition that has an owner. `ok` is false if nothing shows that
 // the owner is behind.
-func (c *causeCollector) ownerReason(p PartitionLag) (reason Reason, ok bool) {
-	stallMs := stallAge.Milliseconds()
+func (g *Group) ownerReason(p PartitionLag) (reason Reason, ok bool) {
 	switch {
-	case !p.isMoving() && c.isSettled && p.hasWaited(c.progressAgeMs[p.Member]+stallMs):
-		return StalledPartition, true
-	case !p.isMoving() && p.hasReadableRecord() && min(p.UnchangedMs, p.BehindMs) >= stallMs:
+	case p.standstillMs() >= stallAge.Milliseconds() && (!p.isMoving() || g.departuresDuring(p) > 1):
 		return NoProgress, true
 	case p.Hot != nil:
 		return HotPartition, p.wasBehindAtCommit()

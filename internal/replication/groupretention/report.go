@@ -90,10 +90,7 @@ func (w Wait) Text(left time.Duration) string {
 		text += fmt.Sprintf(". At the rate at which this disk fills, the topic refuses writes in about %s", units.Duration(left))
 	}
 	switch w.For.Status {
-	case BeyondLog:
-		seek := shell.Holdfast("group seek", w.For.Group).With("--topic", w.Topic, "--to", "start")
-		return text + fmt.Sprintf(". Tell it where to go on, for example with `%s`", seek)
-	case NoOffset, Committed:
+	case BeyondLog, NoOffset, Committed:
 		return text + fmt.Sprintf(". See `%s`", shell.Holdfast("group describe", w.For.Group))
 	case NoResponse, NoGroup:
 	}

@@ -15,7 +15,7 @@ func (e emitter) rebalances(r *Rebalances) {
 	e.counter("holdfast_group_joins_refused_total", "Joins that the consumer groups coordinated here have refused.",
 		float64(r.RefusedJoins))
 	for _, group := range r.Storms {
-		e.gauge("holdfast_group_rebalance_storm", "1 for a consumer group that has kept rebalancing for minutes.",
+		e.gauge("holdfast_group_rebalance_storm", "1 for a consumer group that has kept rebalancing for minutes while records wait.",
 			1, "consumergroup", group)
 	}
 }

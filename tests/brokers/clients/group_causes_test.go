@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,7 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/health"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/clock"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
@@ -127,6 +130,62 @@ func TestGroupCauses_FollowFromOffsetsAndNotFromTimestamps(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Each group has a member that stays, so that no departure is a shutdown of the whole group.
+func TestRebalanceStorm_NeedsRecordsThatWaitAndMembersWithoutProgress(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 13401,
+			Settings: []string{"offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0"}})
+		c := f.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		for _, topic := range []string{"backlog", "empty", "other"} {
+			f.CreateTopic(c, topic, 1, 1)
+		}
+		f.Produce(c, "backlog", 0, 0, 100)
+		topics := map[string]string{"fails": "backlog", "works": "backlog", "waits": "empty"}
+		for group, topic := range topics {
+			f.CommitOffset(c, group, topic, 0)
+			defer f.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("other"), kgo.Balancers(kgo.RangeBalancer())).Close()
+		}
+		var running sync.WaitGroup
+		for group, topic := range topics {
+			running.Go(func() {
+				for range 10 {
+					member := f.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RangeBalancer()),
+						kgo.DisableAutoCommit())
+					time.Sleep(20 * time.Second)
+					if group == "works" {
+						// A failed commit shows as a storm that the test does not expect.
+						_ = member.CommitRecords(t.Context(), member.PollRecords(t.Context(), 1).Records()...)
+					}
+					member.Close()
+					time.Sleep(10 * time.Second)
+				}
+			})
+		}
+		running.Wait()
+		h, err := health.Check(t.Context(), connTo(t, f), kadm.NewClient(c))
+		if err != nil {
+			t.Fatal(err)
+		}
+		storms := slices.DeleteFunc(h.Warnings, func(w string) bool { return !strings.Contains(w, "rebalances: ") })
+		if len(storms) != 1 || !strings.Contains(storms[0], `group "fails"`) {
+			t.Errorf("storms = %q, want only that of the group that fails", storms)
+		}
+	})
+}
+
+// connTo returns a connection with which health can be checked.
+func connTo(t *testing.T, f *brokertest.Cluster) *ops.Conn {
+	t.Helper()
+	c := ops.DefaultClient()
+	c.Secured.Network, c.Brokers = f.World.Network.Host("client"), []string{f.Brokers[0].Address()}
+	client, links, err := c.NewClient(clock.Real{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(client.Close)
+	return &ops.Conn{Client: client, Links: links, Config: &c, Target: c.Target(), Clock: clock.Real{}}
 }
 
 // Kafka Streams deletes records when its commit is acknowledged, which is before the marker has been written.

@@ -105,7 +105,7 @@ func TestUnread_RetentionWaitsForEveryNamedGroup(t *testing.T) {
 		brokertest.CommitOrders(f.T, f.Admin, "billing", 30)
 		brokertest.CommitOrders(f.T, f.Admin, "audit", 31)
 		f.wantStart(10, "with an offset beyond the log")
-		f.wantHealth("holdfast group seek audit")
+		f.wantHealth("holdfast group describe audit")
 		if _, err := f.adm.DeleteGroup(f.T.Context(), "audit"); err != nil {
 			f.T.Fatal(err)
 		}

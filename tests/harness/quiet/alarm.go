@@ -52,7 +52,8 @@ var temporaryData = Allowance{Source: Health, Codes: []string{"temporary-directo
 // lag.Reason.IsObservation, so that a change of the product cannot widen what this check allows.
 var observations = Allowance{Source: Groups, Reason: "the cause says what was seen, and blames nobody",
 	Codes: []string{"no members", "consumer behind", "no progress committed", "nothing committed", "not begun", "open transaction",
-		"pending offsets", "rebalancing", "revocation pending", "not assigned", "not discovered"}}
+		"pending offsets", "rebalancing", "revocation pending", "not assigned", "not discovered", "repeated rebalances",
+		"hot partition", "old jobs"}}
 
 const outageReason = "the test has stopped a broker"
 
