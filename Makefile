@@ -32,7 +32,8 @@ SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./internal ./tests)
 
 # The tests whose golden files "make gen" renews. Those with samples of stored formats are not among them.
-GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldentest\.(Text|Lines)' ./internal ./tests ./tools)))
+GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldentest\.(Text|Lines)' ./internal ./tests ./tools | \
+  xargs grep -L '^//go:build rig')))
 GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 
 .DEFAULT_GOAL := help
