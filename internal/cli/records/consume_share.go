@@ -73,8 +73,8 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 	}
 	for _, topic := range fresh {
 		c.app.Talk("share group %s has members, so it begins topic %s where its share.auto.offset.reset says: by default at the end. "+
-			"For the records before that, stop its workers and run `%s`", display.Clean(s.Group), topic,
-			shell.Holdfast("group seek", s.Group).With("--topic", topic, "--to", "start", "--yes"))
+			"For the records before that, stop its workers, and see the plan of `%s`", display.Clean(s.Group), topic,
+			shell.Holdfast("group seek", s.Group).With("--topic", topic, "--to", "start"))
 	}
 	return nil
 }

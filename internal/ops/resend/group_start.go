@@ -87,7 +87,7 @@ func (o *groupStart) obstacleAt(at topicPartition, ends kadm.ListedOffsets) *obs
 	case !hasEnd || end.Err != nil:
 		return &obstacle{Refused, "the leader of its partition has not told where that ends: try again"}
 	case start.StartOffset > end.Offset:
-		return &obstacle{WouldSkip, fmt.Sprintf("the group stands beyond the end there: stop its workers, and run `%s`",
+		return &obstacle{WouldSkip, fmt.Sprintf("the group stands beyond the end there: stop its workers, and apply the plan of `%s`",
 			o.seekToEnd(at.topic).With("--partitions", fmt.Sprint(at.partition)))}
 	}
 	return nil
@@ -115,5 +115,5 @@ func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets
 }
 
 func (o *groupStart) seekToEnd(topic string) shell.Command {
-	return shell.Holdfast("group seek", o.group).With("--share", "--topic", topic, "--to", "end", "--yes")
+	return shell.Holdfast("group seek", o.group).With("--share", "--topic", topic, "--to", "end")
 }
