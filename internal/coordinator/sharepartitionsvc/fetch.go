@@ -88,6 +88,8 @@ func (l *fetchPass) fetchFrom(s *sessionPartition) (isNewError bool) {
 	code := l.checkPartition(s)
 	if code == kafka.ErrNone {
 		code = l.acquireFrom(s)
+	} else { // Otherwise the records that it may not get would wake this fetch again and again.
+		s.seenChanges = s.p.changes
 	}
 	if o := l.byID[s.p.id]; code != kafka.ErrNone && (o == nil || o.leader == nil) {
 		l.outcome(s.p.id).Code = code
@@ -103,7 +105,6 @@ func (l *fetchPass) checkPartition(s *sessionPartition) kafka.ErrorCode {
 	p := s.p
 	if l.phase == fetchFirstPass || p.leader == nil || s.lastError != kafka.ErrNone {
 		if code := l.r.CheckAccess(p.id); code != kafka.ErrNone {
-			s.seenChanges = p.changes
 			return code
 		}
 	}
