@@ -150,11 +150,11 @@ func (s *Shard[M, A]) enter() (effect.Room, kafka.ErrorCode) {
 	s.mu.Lock()
 	code := kafka.ErrCoordinatorLoadInProgress // all clients retry after a backoff on this error
 	switch admits := s.part.Admits(); {
-	case s.mu.state == loading:
 	// A leader that is isolated from the cluster also returns NOT_COORDINATOR, because another broker may have
-	// taken over.
+	// taken over. That holds during a load too, which cannot end without the followers.
 	case s.mu.state == dead, admits == kafka.ErrNotLeaderOrFollower:
 		code = kafka.ErrNotCoordinator
+	case s.mu.state == loading:
 	case len(s.mu.calls)+len(s.mu.batches) < callsMax:
 		return s.room(admits), kafka.ErrNone
 	}

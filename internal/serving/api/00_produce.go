@@ -338,13 +338,18 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 			p.signer.noteUncommitted(w, code)
 		}
 	}
-	p.hint()
+	isSuspended := p.hint()
 	p.a.stats.Acks.Observe(p.request.Received, p.a.o.Clock)
+	if isSuspended && !p.request.Conn.Software.Load().asksInTurn() {
+		p.response.SetThrottle(isolatedThrottleMillis(p.request.Conn))
+		return closeAsIsolated(respond(&p.request, &p.response)), true
+	}
 	return respond(&p.request, &p.response), true
 }
 
-// hint says who leads what this broker does not (KIP-951). An isolated broker throttles the client instead (isolated.go).
-func (p *producing) hint() {
+// hint says who leads what this broker does not (KIP-951). It reports whether the request was refused for a partition
+// that this broker leads by its outdated metadata (isolated.go).
+func (p *producing) hint() (isSuspended bool) {
 	var h hints
 	takesHints := p.request.Header.Version >= 10
 	for i := range p.response.Topics {
@@ -368,15 +373,13 @@ func (p *producing) hint() {
 			}
 		}
 	}
-	if h.isWithheld {
-		p.response.SetThrottle(isolatedThrottleMillis(p.request.Conn))
-	}
 	if !takesHints {
-		return
+		return h.isWithheld
 	}
 	h.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
 		p.response.Brokers = append(p.response.Brokers, wire.ProduceResponseBroker{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})
 	})
+	return h.isWithheld
 }
 
 // Deadline implements Pending.

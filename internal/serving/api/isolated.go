@@ -1,16 +1,17 @@
 package api
 
 // An isolated broker has not heard from the controller for a session. Its metadata may be outdated, so clients have to
-// ask another broker. But Java's clients ask whichever broker they have an idle connection to, and so would ask this one
+// ask another broker. But Java and librdkafka ask a broker that they are connected to, and so would ask this one
 // for ever. The broker cannot simply refuse all clients, because the whole quorum may be down. It makes them turn elsewhere:
 //
 //	request                           when                         besides the response
 //	Fetch                             refused, and has no records  a throttle time, and the connection is closed
-//	Produce, ShareFetch               refused                      a throttle time
+//	Produce                           refused                      the same
+//	ShareFetch                        refused                      a throttle time
 //	Metadata, FindCoordinator         asked again after a second   the connection is closed
 //
 // "Refused" means NOT_LEADER_OR_FOLLOWER for a partition that the metadata here gives to this broker. While a throttle
-// time lasts, a client sends its requests for metadata to other brokers (KIP-219), even if it has connected again.
+// time lasts, Java sends its requests for metadata to other brokers (KIP-219), even if it has connected again.
 //
 // Deviations from Apache Kafka:
 //   - An isolated Kafka broker goes on answering as the leader and coordinator, and its clients wait there.
@@ -50,14 +51,18 @@ func (a *API) closeIfAskedAgain(r *Request, reply *Reply) *Reply {
 		return reply
 	}
 	c.askedIsolated.CompareAndSwap(nil, new(r.Received))
-	if first := c.askedIsolated.Load(); first != nil && r.Received.Sub(*first) >= isolatedAnswers && !reply.Dropped() {
-		closeAsIsolated(reply)
+	if first := c.askedIsolated.Load(); first != nil && r.Received.Sub(*first) >= isolatedAnswers {
+		return closeAsIsolated(reply)
 	}
 	return reply
 }
 
-func closeAsIsolated(reply *Reply) {
-	reply.Because("this broker has no contact with the controller, and the client should ask another").MakeLast()
+// closeAsIsolated makes a response the connection's last, unless it closes the connection for another reason.
+func closeAsIsolated(reply *Reply) *Reply {
+	if !reply.Dropped() {
+		reply.Because("this broker has no contact with the controller, and the client should ask another").MakeLast()
+	}
+	return reply
 }
 
 // mayHaveOtherLeader reports whether a partition may have got a new leader of which this broker has not heard.

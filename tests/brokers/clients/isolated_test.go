@@ -85,7 +85,7 @@ func TestIsolated_AConsumerGoesToTheNewLeader(t *testing.T) {
 	})
 }
 
-func TestIsolated_AProducerIsThrottledAndGetsNoHint(t *testing.T) {
+func TestIsolated_AProducerIsSentAway(t *testing.T) {
 	withRacks(t, func(r *fixture.RackCluster) {
 		l := r.Dial(r.TopicLeader)
 		defer l.Close()
@@ -101,6 +101,7 @@ func TestIsolated_AProducerIsThrottledAndGetsNoHint(t *testing.T) {
 			r.T.Errorf("the hint is %d and the throttle time %d ms, want no hint and a throttle time",
 				p.CurrentLeader.LeaderID, answer.ThrottleMillis)
 		}
+		wantClosed(r.T, l, true)
 	})
 }
 
@@ -174,5 +175,21 @@ func TestIsolated_AnIdleShareConsumerIsSentAway(t *testing.T) {
 			y.T.Fatalf("the fetch gets %+v, want an error for the partition and a throttle time", answer)
 		}
 		brokertest.WantCode(y.T, "the fetch", kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode), kafka.ErrNotLeaderOrFollower)
+	})
+}
+
+// A coordinator loads its groups again after a failed write, and cannot finish that while it is cut off. Clients would
+// retry COORDINATOR_LOAD_IN_PROGRESS at the same broker until their sessions have ended.
+func TestIsolated_ACoordinatorWithAnUncommittedWriteSendsClientsAway(t *testing.T) {
+	withRacks(t, func(r *fixture.RackCluster) {
+		r.CommitOffset(r.Admin, "g", "t", 0)
+		coordinator := r.Coordinator(r.Admin, "g")
+		l := r.Dial(coordinator)
+		defer l.Close()
+		defer cutOff(r.Cluster, coordinator)()
+		for _, what := range []string{"the commit that waits for the followers", "the next commit"} {
+			brokertest.WantCode(r.T, what, l.Commit(brokertest.CommitRequest(8, "g", "t", 1)), kafka.ErrNotCoordinator)
+			awaitIsolation()
+		}
 	})
 }
