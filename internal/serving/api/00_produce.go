@@ -340,8 +340,8 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 	}
 	isSuspended := p.hint()
 	p.a.stats.Acks.Observe(p.request.Received, p.a.o.Clock)
-	if isSuspended && !p.request.Conn.Software.Load().asksInTurn() {
-		p.response.SetThrottle(isolatedThrottleMillis(p.request.Conn))
+	if isSuspended && !p.request.Conn.asksInTurn() {
+		p.response.SetThrottle(isolatedThrottleMillis)
 		return closeAsIsolated(respond(&p.request, &p.response)), true
 	}
 	return respond(&p.request, &p.response), true

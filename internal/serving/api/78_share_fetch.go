@@ -124,8 +124,8 @@ func shareFetchResponse(s *pendingShare, outcomes []*sharepartitionsvc.Outcome) 
 		}
 		out.Topics = append(out.Topics, t)
 	}
-	if hints.isWithheld {
-		out.SetThrottle(isolatedThrottleMillis(s.request.Conn))
+	if hints.isWithheld && !s.request.Conn.asksInTurn() {
+		out.SetThrottle(isolatedThrottleMillis)
 	}
 	hints.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
 		out.NodeEndpoints = append(out.NodeEndpoints,

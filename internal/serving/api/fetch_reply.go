@@ -456,9 +456,11 @@ func (b *building) seal(f *fetching) *Reply {
 		w.Spend(quota.ConsumedBytes, float64(b.sent))
 	}
 	throttle := f.request.throttle()
-	// A consumer that still gets stored records, or waits for their download, keeps its connection.
-	if b.suspended && b.found.Bytes == 0 && len(f.downloads) == 0 && !isBroker(f.request.Conn) {
-		throttle = max(throttle, isolatedThrottleMillis(f.request.Conn))
+	switch c := f.request.Conn; {
+	case b.found.Bytes > 0 || len(f.downloads) > 0: // A consumer keeps its connection while it gets stored records.
+		c.askedIsolated.Store(nil)
+	case b.suspended && !c.asksInTurn():
+		throttle = max(throttle, isolatedThrottleMillis)
 		closeAsIsolated(b.reply)
 	}
 	binary.BigEndian.PutUint32(b.reply.buf[b.body.throttle:], uint32(throttle))

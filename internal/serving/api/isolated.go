@@ -24,29 +24,24 @@ import (
 )
 
 const (
-	// isolatedThrottle is as long as Java's longest pause between two requests for metadata.
-	isolatedThrottle = time.Second
+	// isolatedThrottleMillis is as long as Java's longest pause between two requests for metadata.
+	isolatedThrottleMillis = 1000
 	// isolatedAnswers is how long one connection gets an isolated broker's metadata. A tool that asks once is not disturbed.
 	isolatedAnswers = time.Second
 )
 
-// asksInTurn reports whether the client is franz-go, which sends each request for metadata to another broker by
-// itself. Our commands use it, and need their connections while the quorum is down. `s` may be nil.
-func (s *Software) asksInTurn() bool { return s != nil && s.Name == "kgo" }
-
-// isolatedThrottleMillis returns the throttle time for a response in which a suspended leader refuses the client.
-func isolatedThrottleMillis(c *Conn) int32 {
-	if c.Software.Load().asksInTurn() {
-		return 0
-	}
-	return int32(isolatedThrottle.Milliseconds())
+// asksInTurn reports whether the client needs none of this: a broker, or franz-go, which sends each request for metadata to
+// another broker by itself. Our commands use franz-go, and need their connections while the quorum is down.
+func (c *Conn) asksInTurn() bool {
+	s := c.Software.Load()
+	return isBroker(c) || s != nil && s.Name == "kgo"
 }
 
 // closeIfAskedAgain makes a response to Metadata or FindCoordinator the connection's last, if the client keeps asking
-// this broker while it is isolated.
+// this broker while it is isolated, and gets no records in between.
 func (a *API) closeIfAskedAgain(r *Request, reply *Reply) *Reply {
 	c := r.Conn
-	if !a.o.Broker.IsIsolated() || isBroker(c) || c.Software.Load().asksInTurn() {
+	if !a.o.Broker.IsIsolated() || c.asksInTurn() {
 		c.askedIsolated.Store(nil)
 		return reply
 	}

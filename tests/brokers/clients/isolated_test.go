@@ -120,6 +120,9 @@ func TestIsolated_StoredRecordsAndMetadataAreStillServed(t *testing.T) {
 		if p := answer.Topics[0].Partitions[0]; p.ErrorCode != 0 || len(p.RecordBatches) == 0 || answer.ThrottleMillis != 0 {
 			r.T.Errorf("a fetch of stored records gets %+v, want the records", answer)
 		}
+		brokertest.RoundTrip[*kmsg.MetadataResponse](l, &kmsg.MetadataRequest{Version: 12})
+		<-time.After(2 * time.Second)
+		brokertest.RoundTrip[*kmsg.FetchResponse](l, waitingFetch(r, 0)) // A consumer that gets records keeps its connection.
 		for _, isRepeated := range []bool{false, true} {
 			if m := brokertest.RoundTrip[*kmsg.MetadataResponse](l, &kmsg.MetadataRequest{Version: 12}); len(m.Topics) == 0 {
 				r.T.Errorf("Metadata lists no topic: %+v", m)
