@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
@@ -23,12 +24,13 @@ type presence struct {
 
 	mu    sync.Mutex
 	since time.Time // when it stopped answering; zero while it answers
-	why   waits     // in words
 	// silent is the broker that has failed last, and cause how.
 	silent, cause string
 	// named has the brokers that were said to be away: true for one that has answered since.
 	named map[string]bool
 
+	fetchedFrom string // the broker that has answered the last fetch
+	refusedBy   string // the one that has refused last
 	refused     string // what the last refused fetch was told
 	refusedFrom time.Time
 	refusedLast time.Time
@@ -49,7 +51,7 @@ func (p *presence) Log(_ kgo.LogLevel, message string, keyvals ...any) {
 	if now.Sub(p.refusedLast) > refusalLasts {
 		p.refusedFrom = now
 	}
-	p.refused, p.refusedLast = fmt.Sprint(keyvals[1]), now
+	p.refused, p.refusedBy, p.refusedLast = fmt.Sprint(keyvals[1]), p.fetchedFrom, now
 }
 
 // refusal is what the broker goes on refusing, such as "KAFKA_STORAGE_ERROR{t[0]}",
@@ -63,12 +65,17 @@ func (p *presence) refusal() string {
 	return p.refused
 }
 
+func (p *presence) refuser() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.refusedBy
+}
+
 // refusalLasts is how long a refusal counts. The client tries again sooner.
 const refusalLasts = 6 * time.Second
 
 // OnBrokerConnect is called by the client after every attempt to connect.
-func (p *presence) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
-	p.why.OnBrokerConnect(meta, took, conn, err)
+func (p *presence) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err != nil { // the kernel accepts connections for a frozen broker, too
 		p.note(meta, err)
 	}
@@ -76,8 +83,12 @@ func (p *presence) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duration, 
 
 // OnBrokerE2E is called by the client after every request.
 func (p *presence) OnBrokerE2E(meta kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	p.why.OnBrokerE2E(meta, key, e2e)
 	p.note(meta, e2e.Err())
+	if kmsg.Key(key) == kmsg.Fetch || kmsg.Key(key) == kmsg.ShareFetch {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.fetchedFrom = ops.Address(meta.Host, meta.Port)
+	}
 }
 
 func (p *presence) note(meta kgo.BrokerMetadata, err error) {
@@ -155,11 +166,11 @@ func (p *presence) watch(ctx context.Context, a *app) {
 				a.Talk("waiting: a broker cannot read the next records of %s from its disk, or from the store of a tiered topic; "+
 					"trying again (`holdfast cluster health` says why)", strings.Trim(refusal[len(kerr.KafkaStorageError.Message):], "{}"))
 			} else {
-				a.Talk("waiting for %s: it answers %s; trying again (`holdfast cluster health` may say why)", p.why.where(), refusal)
+				a.Talk("waiting for %s: it answers %s; trying again (`holdfast cluster health` may say why)", p.refuser(), refusal)
 			}
 		default:
 			if refusal = p.refusal(); refusal == "" {
-				a.Talk("%s accepts requests again", p.why.where())
+				a.Talk("%s accepts requests again", p.refuser())
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -47,4 +48,15 @@ func TestPresence_OnlyItsOwnAnswerSaysThatABrokerIsBack(t *testing.T) {
 			t.Error(said.String())
 		}
 	})
+}
+
+// The client also connects to other brokers, for metadata, while one refuses its fetches.
+func TestPresence_NamesTheBrokerThatRefuses(t *testing.T) {
+	p := &presence{clock: clock.Real{}}
+	p.OnBrokerE2E(kgo.BrokerMetadata{Host: "leader", Port: 1}, int16(kmsg.Fetch), kgo.BrokerE2E{})
+	p.Log(kgo.LogLevelDebug, "fetch stripped partitions", "reasons", "NOT_LEADER_FOR_PARTITION{t[0]}")
+	p.OnBrokerConnect(kgo.BrokerMetadata{Host: "other", Port: 1}, 0, nil, nil)
+	if got := p.refuser(); got != "leader:1" {
+		t.Errorf("the broker that refuses is %q, want leader:1", got)
+	}
 }
