@@ -204,7 +204,7 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 	if len(expired) > 0 {
 		f := finding.BehindRetention.With(finding.Finding{Partitions: expired, Commands: []string{describeCommand(readers[0].Group)},
 			Text: name + " has missed records, and can skip those that are left when it starts",
-			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it came to them",
+			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it committed them",
 			Fix:  "if the group needs the records that are left, this shows how to keep them"})
 		if !t.warnsOfMissed(readers[0].Group) {
 			f.Severity = finding.Passing

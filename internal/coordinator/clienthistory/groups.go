@@ -1,6 +1,7 @@
 package clienthistory
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
@@ -173,10 +174,12 @@ func (h *history) addRefusal(e Event) {
 	h.refusals = appendBounded(h.refusals, e, refusalsKept)
 }
 
-// addDeparture counts a round, unless the member had done its work. A stated poll timeout always counts.
+// addDeparture counts a round, unless the member had done its work. A stated poll timeout always counts, and so does a
+// member that has stayed for a whole poll interval without progress.
 func (h *history) addDeparture(e Event) {
+	wasIdle := e.HasProgressed != nil && !*e.HasProgressed && e.MaxPollMs > 0 && e.Time-e.JoinedAt >= kafka.Timestamp(e.MaxPollMs)
 	switch {
-	case e.Kind == Left && e.IsLast && !e.IsPollTimeout(): // The group has shut down, as a scheduled job does after each run.
+	case e.Kind == Left && e.IsLast && !e.IsPollTimeout() && !wasIdle: // The group has shut down, as a scheduled job does after each run.
 		h.rounds, h.departures = Streak{}, nil
 	case e.isProgress() && !e.IsPollTimeout():
 	case !h.rounds.isActive(e.Time) || e.JoinedAt >= h.departures[len(h.departures)-1].lastHeard():
@@ -208,14 +211,16 @@ type Storm struct {
 	Streak
 	// IsPollTimeout is true if the member that left last had exceeded its poll interval, and so held unprocessed records.
 	IsPollTimeout bool
-	Offsets       map[kafka.TopicIDPartition]kafka.Offset // Offsets has the committed offsets. The caller adds them.
+	// WaitMs is how long a record must have waited to count: the member that left last must have had its chance.
+	WaitMs  int64
+	Offsets map[kafka.TopicIDPartition]kafka.Offset // Offsets has the committed offsets. The caller adds them.
 }
 
-// DelaysRecords reports whether records are known to wait for the group: they were in the log a minute ago, and are not
+// DelaysRecords reports whether records are known to wait for the group: they were in the log WaitMs ago, and are not
 // committed yet. A single offset does not count, because it may be a transaction marker.
 func (s Storm) DelaysRecords(endsOf func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd) bool {
 	for p, offset := range s.Offsets {
-		if slices.ContainsFunc(endsOf(p, offset), func(e EarlierEnd) bool { return e.AgeMs >= int64(minute) && e.End > int64(offset)+1 }) {
+		if slices.ContainsFunc(endsOf(p, offset), func(e EarlierEnd) bool { return e.AgeMs >= s.WaitMs && e.End > int64(offset)+1 }) {
 			return true
 		}
 	}
@@ -227,9 +232,11 @@ func (t *Groups) Storms(now kafka.Timestamp) (list []Storm) {
 	isStorm := func(s Streak, count int) bool { return s.hasReached(count, now) && s.Last-s.First >= stormDuration }
 	for name, h := range t.groups.all {
 		if isStorm(h.rounds, stormRounds) {
-			list = append(list, Storm{Group: name, Streak: h.rounds, IsPollTimeout: h.departures[len(h.departures)-1].IsPollTimeout()})
+			last := h.departures[len(h.departures)-1]
+			wait := max(minute, now-cmp.Or(last.JoinedAt, last.Time))
+			list = append(list, Storm{Group: name, Streak: h.rounds, IsPollTimeout: last.IsPollTimeout(), WaitMs: int64(wait)})
 		} else if isStorm(h.rejoins, stormRejoins) {
-			list = append(list, Storm{Group: name, Streak: h.rejoins})
+			list = append(list, Storm{Group: name, Streak: h.rejoins, WaitMs: int64(minute)})
 		}
 	}
 	return list

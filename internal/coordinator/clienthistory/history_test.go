@@ -49,6 +49,7 @@ func TestGroups_Storms(t *testing.T) {
 		"a job that just exits":    {Event{Kind: SessionTimeout, IsLast: true}, minute, true, false},
 		"a stated poll timeout":    {Event{Kind: Left, IsLast: true, ClientReason: "poll timeout has expired"}, 7 * minute, true, true},
 		"a sensor":                 {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, 7 * minute, true, false},
+		"a silent poll timeout":    {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, 7 * minute, false, true},
 		"one of several sensors":   {Event{Kind: Left, MaxPollMs: 300_000}, 7 * minute, true, false},
 		"one member keeps failing": {Event{Kind: Left}, minute, false, true},
 		"a job that finds nothing": {Event{Kind: Left, IsLast: true, MaxPollMs: 300_000}, minute, false, false},
@@ -78,6 +79,24 @@ func TestGroups_Storms(t *testing.T) {
 	}
 }
 
+// A sensor that has found nothing in its last runs is in no storm because a record has arrived since.
+func TestStorm_IgnoresRecordsThatTheLastMemberCouldNotSee(t *testing.T) {
+	var groups Groups
+	for run := range kafka.Timestamp(6) {
+		joined := 1 + run*10*minute
+		groups.Add("g", Event{Kind: Joined, Time: joined})
+		groups.Add("g", Event{Kind: Left, IsLast: true, MaxPollMs: 300_000, JoinedAt: joined, Time: joined + 6*minute})
+	}
+	s := groups.Storms(59 * minute)[0]
+	s.Offsets = map[kafka.TopicIDPartition]kafka.Offset{{}: 10}
+	for age, want := range map[kafka.Timestamp]bool{2 * minute: false, 10 * minute: true} {
+		ends := func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd { return []EarlierEnd{{AgeMs: int64(age), End: 50}} }
+		if got := s.DelaysRecords(ends); got != want {
+			t.Errorf("records that are %d ms old: DelaysRecords = %t, want %t", age, got, want)
+		}
+	}
+}
+
 func TestStorm_DelaysRecordsOnlyIfSomeHaveWaited(t *testing.T) {
 	for name, c := range map[string]struct {
 		ends                []EarlierEnd
@@ -90,7 +109,7 @@ func TestStorm_DelaysRecordsOnlyIfSomeHaveWaited(t *testing.T) {
 		"old records":           {ends: []EarlierEnd{{AgeMs: 70_000, End: 50}}, want: true},
 		"a stated poll timeout": {isPollTimeout: true, want: true},
 	} {
-		s := Storm{IsPollTimeout: c.isPollTimeout, Offsets: map[kafka.TopicIDPartition]kafka.Offset{{}: 10}}
+		s := Storm{IsPollTimeout: c.isPollTimeout, WaitMs: 60_000, Offsets: map[kafka.TopicIDPartition]kafka.Offset{{}: 10}}
 		got := s.DelaysRecords(func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd { return c.ends })
 		if got != c.want {
 			t.Errorf("%s: DelaysRecords = %t, want %t", name, got, c.want)

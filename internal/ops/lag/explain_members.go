@@ -72,6 +72,19 @@ func (x *Explanation) observeUnowned(g *Group, c Cause) {
 	}
 }
 
+// observeUnstarted says how many members have lately gone from a group that has committed nothing in some partitions, if
+// several have. It suggests reading the first record of each.
+func (x *Explanation) observeUnstarted(g *Group, c Cause) {
+	departures := g.departuresWithin(longestCommitInterval)
+	if departures < 2 {
+		return
+	}
+	x.observe("At least %d members have left in the last %s.", departures, units.Duration(longestCommitInterval))
+	for _, p := range g.partitionsAt(c.Places[:min(len(c.Places), evidenceShown)]) {
+		x.suggest(readCommand(p, 1))
+	}
+}
+
 func readCommand(p PartitionLag, records int64) shell.Command {
 	c, from := shell.Holdfast("consume", p.Topic).With("-p", p.Partition), max(p.Committed, p.Start)
 	if p.mayBeAborted { // Without an end, the command would wait if only aborted records are left.

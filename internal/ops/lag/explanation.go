@@ -190,6 +190,7 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		x.suggestStart(g, c)
 	case NoCommit:
 		x.Summary = "The group has committed nothing in " + partitions + " with records"
+		x.observeUnstarted(g, c)
 	case NoAnswer:
 		x.Summary = "The lag of " + partitions + " is unknown"
 	}

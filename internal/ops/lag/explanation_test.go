@@ -67,18 +67,19 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 			func(p *PartitionLag) { p.BehindMs, p.WaitedMs = 20_000, 0 }), closed)},
 		"a job before aborted records": {stableGroup(at(0, 90, unchanged, func(p *PartitionLag) { p.mayBeAborted = true }), closed),
 			"no progress committed", "-o 90:100 -n 1 -O jsonl --read-committed"},
-		"crashes with progress":  {g: stableGroup(at(0, 99, young, moving), crash)},
-		"commits nothing":        {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
-		"just started":           {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
-		"hot":                    {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
-		"twins":                  {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
-		"refused":                {stableGroup(done, refused), "join refused", "(3 times)"},
-		"waiting":                {waiting, "rebalance held up", "(member m) has not rejoined"},
-		"a static restart":       {g: stableGroup(done, twin("gone"))},
-		"refused, then joined":   {g: stableGroup(done, refused, history.Event{Kind: history.Joined})},
-		"a scheduled job":        {g: stableGroup(done, closed)},
-		"an idle topic":          {g: stableGroup(done)},
-		"a record after a pause": {g: stableGroup(at(0, 99, unchanged, young))},
+		"crashes at the first record": {stableGroup(at(0, -1), crash), "nothing committed", "[holdfast consume t -p 0 -o 10 -n 1 -O jsonl]"},
+		"crashes with progress":       {g: stableGroup(at(0, 99, young, moving), crash)},
+		"commits nothing":             {stableGroup(stuck), "no progress committed", "t/0 has been 90 since 1970-01-01T01:00:00Z"},
+		"just started":                {stableGroup(stuck, history.Event{Kind: history.Joined}), "no progress committed", ""},
+		"hot":                         {stableGroup(at(0, 90, func(p *PartitionLag) { p.Hot = &Skew{90, 100, 1} })), "hot partition", "(90%)"},
+		"twins":                       {stableGroup(done, twin("m")), "duplicate instance id", "at h1"},
+		"refused":                     {stableGroup(done, refused), "join refused", "(3 times)"},
+		"waiting":                     {waiting, "rebalance held up", "(member m) has not rejoined"},
+		"a static restart":            {g: stableGroup(done, twin("gone"))},
+		"refused, then joined":        {g: stableGroup(done, refused, history.Event{Kind: history.Joined})},
+		"a scheduled job":             {g: stableGroup(done, closed)},
+		"an idle topic":               {g: stableGroup(done)},
+		"a record after a pause":      {g: stableGroup(at(0, 99, unchanged, young))},
 	} {
 		if cause, text := explained(c.g); cause != c.cause || !strings.Contains(text, c.text) {
 			t.Errorf("%s: %q: %s", name, cause, text)
@@ -88,10 +89,10 @@ func TestExplainCause_TellsIncidentsApart(t *testing.T) {
 
 func TestEventText_SaysWhatWasSeenOfADeparture(t *testing.T) {
 	for want, e := range map[string]history.Event{
-		"app at h left after 5s, having committed progress": {Time: 6000, HasProgressed: new(true)},
-		"app at h left after 12s, without committing progress; it gave no reason, and its max.poll.interval.ms is 10s": {
+		"app at h left 5s after joining, having committed progress": {Time: 6000, HasProgressed: new(true)},
+		"app at h left 12s after joining, without committing progress; it gave no reason, and its max.poll.interval.ms is 10s": {
 			Time: 13_000, HasProgressed: new(false)},
-		`app at h left after 12s; the client says "closing"`: {Time: 13_000, ClientReason: "closing"},
+		`app at h left 12s after joining; the client says "closing"`: {Time: 13_000, ClientReason: "closing"},
 	} {
 		e.Kind, e.ClientID, e.Host, e.JoinedAt, e.MaxPollMs = history.Left, "app", "/h", 1000, 10_000
 		if got := EventText(e); got != want {

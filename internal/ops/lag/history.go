@@ -84,7 +84,7 @@ func EventText(e clienthistory.Event) string {
 	}
 	text += " " + e.Kind.Phrase()
 	if e.Kind == clienthistory.Left && e.JoinedAt > 0 {
-		text += " after " + units.Millis(int64(e.Time-e.JoinedAt))
+		text += " " + units.Millis(int64(e.Time-e.JoinedAt)) + " after joining"
 	}
 	if e.IsDeparture() && e.HasProgressed != nil {
 		text += map[bool]string{true: ", having committed progress", false: ", without committing progress"}[*e.HasProgressed]

@@ -91,7 +91,11 @@ func (p PartitionLag) standstillMs() int64 {
 
 // departuresDuring counts the members that have gone during the standstill of p, as far as the history has them.
 func (g *Group) departuresDuring(p PartitionLag) int {
-	events := g.eventsWithin(time.Duration(p.standstillMs())*time.Millisecond, clienthistory.RebalanceKinds...)
+	return g.departuresWithin(time.Duration(p.standstillMs()) * time.Millisecond)
+}
+
+func (g *Group) departuresWithin(age time.Duration) int {
+	events := g.eventsWithin(age, clienthistory.RebalanceKinds...)
 	return len(slices.DeleteFunc(events, func(e clienthistory.Event) bool { return !e.IsDeparture() }))
 }
 
