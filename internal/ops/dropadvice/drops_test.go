@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/protocol/kafka"
@@ -163,5 +164,16 @@ func TestExplain_GivesNoAdviceThatOwnCommandsCannotFollow(t *testing.T) {
 		if got := explained(p).Problems; len(got) != want {
 			t.Errorf("%s: %+v", id, got)
 		}
+	}
+}
+
+func TestMissingTopics_NoAutomaticCreationWhileAKeptTopicIsAskedFor(t *testing.T) {
+	typo, kept := drop.MissingTopic{ExpectsCreation: true}, drop.MissingTopic{DeletedAt: time.Unix(1, 0)}
+	typo.Topic, kept.Topic = "odrers", "pay"
+	if alone, _ := dropadvice.MissingTopics([]drop.MissingTopic{typo}); alone[0].Alternative == "" {
+		t.Error("automatic creation is not offered for a topic that never existed")
+	}
+	if both, _ := dropadvice.MissingTopics([]drop.MissingTopic{typo, kept}); both[0].Alternative != "" {
+		t.Errorf("the advice %q would block the undeletion of pay", both[0].Alternative)
 	}
 }

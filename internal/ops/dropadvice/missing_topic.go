@@ -46,8 +46,13 @@ func MissingTopics(all []drop.MissingTopic) (warnings []MissingTopic, more int) 
 		}
 		byTopic[m.Topic] = append(byTopic[m.Topic], m)
 	}
+	asksForKept := slices.ContainsFunc(all, func(m drop.MissingTopic) bool { return !m.DeletedAt.IsZero() })
 	for _, name := range names[:min(len(names), topicsShown)] {
-		warnings = append(warnings, explainMissing(name, byTopic[name]))
+		w := explainMissing(name, byTopic[name])
+		if asksForKept { // Creating topics on demand would also create that one, and so block its undeletion.
+			w.Alternative = ""
+		}
+		warnings = append(warnings, w)
 	}
 	return warnings, len(names) - len(warnings)
 }
