@@ -124,8 +124,11 @@ func (t *rackTrial) try(b *broker) {
 		w.fail("after a quiet period, the doctor says that the failure of rack %s stops the writes to %v", b.rack, verdict)
 	}
 	w.setCalm(time.Time{})
-	heal := oneOf(t.dice, killRack, cutRack)(w, faultTarget{broker: b, dice: t.dice})
-	stopped := verdict[rackProbes]
+	strike, stopped := oneOf(t.dice, killRack, cutRack), verdict[rackProbes]
+	if len(stopped) > 0 {
+		strike = killRack // A rack that is only cut off goes on alone if it has most votes and replicas.
+	}
+	heal := strike(w, faultTarget{broker: b, dice: t.dice})
 	if len(verdict) > 0 {
 		<-time.After(stopsWithin)
 	}

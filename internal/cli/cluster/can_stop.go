@@ -135,10 +135,16 @@ func (q stopCheck) poll(ctx context.Context, adm *kadm.Client, wait time.Duratio
 
 // checkRacks returns an error if no member is known to be in one of the racks. A misspelled rack must not get a yes.
 func (q stopCheck) checkRacks(seen *healthcheck.Cluster) error {
+	var known []string
+	for _, b := range seen.Brokers {
+		if b.Rack != "" && !slices.Contains(known, b.Rack) {
+			known = append(known, b.Rack)
+		}
+	}
 	for _, rack := range q.racks {
-		if len(seen.WithRacks(nil, []string{rack})) == 0 {
-			return failure.WithFix(fmt.Errorf("no member of the cluster at %s is known to be in the rack %q", q.Target, display.Clean(rack)),
-				"`holdfast cluster info` shows the racks.")
+		if !slices.Contains(known, rack) {
+			return fmt.Errorf("no member of the cluster at %s is known to be in the rack %q: name one of %q, or give broker ids", q.Target,
+				rack, known)
 		}
 	}
 	return nil

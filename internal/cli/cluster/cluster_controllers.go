@@ -119,6 +119,9 @@ func (a *app) setControllers(ctx context.Context, adm *kadm.Client, voters []int
 		return err
 	}
 	a.Talk("changed on %s", a.Target)
+	if len(voters) == 0 {
+		a.Talk("the cluster now chooses its voters, which may change within seconds")
+	}
 	return a.listControllers(ctx, adm)
 }
 

@@ -80,7 +80,12 @@ func ReplicasInOneRack(image *meta.Image) (c finding.Finding) {
 func VotersInOneRack(image *meta.Image, named, automatic []kafka.BrokerID) (c finding.Finding) {
 	rack, most := fullestRack(image, named)
 	_, better := fullestRack(image, automatic)
-	if 2*most <= len(named) || 2*better > len(automatic) || rackspread.OfAll(image).Count() < enoughRacks {
+	racks := map[string]bool{}
+	for _, b := range image.Brokers() { // The rack of a dedicated controller counts too.
+		racks[b.Rack] = true
+	}
+	delete(racks, "")
+	if 2*most <= len(named) || 2*better > len(automatic) || len(racks) < enoughRacks {
 		return c
 	}
 	return finding.RackStopsWrites.Newf("the failure of rack %s would stop all writes, because controller.voters gives it %d of the %d "+

@@ -147,11 +147,23 @@ func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
 	default:
 		f.Why = fmt.Sprintf("several of the %d replicas share a %s, and min.insync.replicas is %d", factor, domainNoun(x.cause),
 			first.MinISR)
-		if f.Commands = reassignCommands(t.Name, x); f.Commands == nil {
+		f.Commands = reassignCommands(t.Name, x)
+		switch {
+		case f.Commands != nil:
+		case f.Severity == finding.CanLose && !slices.ContainsFunc(x.partitions, a.losesWithMajority):
+			f.Fix = "let a majority of the replicas acknowledge: if you have lowered the cluster's min.insync.replicas, remove that setting"
+			f.Commands = []string{setMinISR(t.Name, factor)}
+		default:
 			f.Fix = a.spreadAdvice(x) + "; the doctor then names the replicas to reassign"
 		}
 	}
 	return f
+}
+
+// losesWithMajority reports whether one failure could lose records even if a majority of the replicas had to be in sync.
+func (a *assessment) losesWithMajority(p Partition) bool {
+	return slices.ContainsFunc(a.exposuresWhenHealthy(p.Replicas, Majority(len(p.Replicas))),
+		func(e exposure) bool { return e.level == finding.CanLose })
 }
 
 func alterCommand(topic, key string, value any) string {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"strings"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops/display"
@@ -32,7 +33,7 @@ func producerWarnings(r drop.Report, err error) (reasons []finding.Finding) {
 		warn(finding.ProducersUnlisted, fmt.Sprintf("producer errors: and %d more. See `holdfast producer list --errors`", more))
 	}
 	for _, f := range r.BlindSpots {
-		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(f.String()))
+		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(strings.ReplaceAll(f.String(), "\n", "; ")))
 	}
 	missing, more := dropadvice.MissingTopics(r.MissingTopics)
 	for _, m := range missing {

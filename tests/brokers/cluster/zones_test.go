@@ -139,7 +139,14 @@ func TestZones_NineBrokersSpreadTheirVotesAndARollingRestartMovesNone(t *testing
 // The test follows the guide for two sites with a witness.
 func TestZones_TwoSitesWithAWitness(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		z := startZones(t, "aaabbbw", "default.replication.factor", "4")
+		z := newZones(t, "aaabbbw")
+		z.StartAll()
+		z.client = z.Client()
+		z.SetForAll(z.client, "default.replication.factor", "4")
+		z.CreateTopic(z.client, "orders", int32(len(z.racks)), -1)
+		z.SetVoters(z.client, "1,2,4")
+		z.awaitWarning("racks", "gives it 2 of the 3 votes")
+		z.SetVoters(z.client, "")
 		for _, site := range []byte("ab") {
 			z.work()
 			<-time.After(20 * time.Second)
