@@ -32,6 +32,11 @@
 // HOLDFAST_FAILOVER_FAULTS (leader,coordinator,restart,balance) choose a part, and HOLDFAST_RIG_ROUNDS repeats it.
 // TestLibrdkafkaSurvivesCoordinatorKills runs its program for librdkafka through 40 kills of the group coordinator, or four in a small run.
 //
+// TestClientsSurviveZones runs the programs of Java, librdkafka and franz-go against six brokers in three network namespaces, and
+// cuts off and kills each zone. TestBytesThatCrossZones measures the traffic between those zones. Both need root.
+//
+// TestGroupETLThroughRestarts runs franz-go's own TestGroupETL while one broker after another restarts.
+//
 // TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
 //
 // The tests called TestSigns run six clients in programs that ignore errors (careless_test.go). Brokers may not count more

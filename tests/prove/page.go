@@ -71,6 +71,8 @@ func (p promise) runCell(r record) string {
 	cluster := "loopback"
 	if p.virtual {
 		cluster = "virtual machines"
+	} else if p.zoned {
+		cluster = "three zones"
 	} else if r.Production {
 		cluster = "production-shaped"
 	}

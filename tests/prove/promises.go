@@ -16,6 +16,7 @@ type promise struct {
 	alone       bool // The claim has time limits, so nothing else may run beside its tests.
 	loopback    bool // The tests do not use the cluster of tests/harness/production.
 	virtual     bool // They use virtual machines instead.
+	zoned       bool // They use three zones instead.
 	minutes     int  // About how long the tests take on two cores.
 }
 
@@ -138,6 +139,14 @@ var promises = []promise{
 			"or both directions. No acknowledged write or offset commit is lost.",
 		parts: []part{{suite: "production-faults", tests: "TestProductionNetworkFaults", rounds: 12,
 			show: sums(lostWrites + " in {rounds} faults")}},
+	},
+	{
+		name: "zones", minutes: 8, alone: true, loopback: true, zoned: true,
+		claim: "Six brokers run in three zones, each a network namespace. When any zone is killed, or cut off while clients still " +
+			"reach it, writes of the Java client, librdkafka and franz-go resume within 10 s, and their consumers and transactions " +
+			"within 30 s. They lose and skip no record. Only franz-go needs [settings](../guide/failover.md#when-a-zone-fails).",
+		parts: []part{{suite: "zones", tests: "TestClientsSurviveZones", rounds: 12,
+			show: sums(lostWrites + " in {rounds} faults; {figures}")}},
 	},
 	{
 		name: "failover-pause", minutes: 6, alone: true,

@@ -78,11 +78,18 @@ const dropEvidenceTests = "^TestSigns"
 // clientFailoverTest matches the tests of package compat that measure the clients' pauses.
 const clientFailoverTest = "^(TestClientsRunThroughFailovers|TestLibrdkafkaSurvivesCoordinatorKills)$"
 
+// zoneTests matches the tests of package compat that run six brokers in three zones.
+const zoneTests = "^(TestClientsSurviveZones|TestBytesThatCrossZones)$"
+
+// restartsTest matches the test of package compat that runs franz-go's TestGroupETL through a rolling restart.
+const restartsTest = "^TestGroupETLThroughRestarts$"
+
 // healthyTest matches the test of package compat in which healthy applications must raise no alarm.
 const healthyTest = "^TestHealthyApplications$"
 
 // ownSuites matches the tests of package compat that other suites than compat and compat3 run.
-const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests + "|" + clientFailoverTest + "|" + healthyTest
+const ownSuites = exactlyOnce + "|" + guideShareTests + "|" + dropEvidenceTests + "|" + clientFailoverTest + "|" + healthyTest +
+	"|" + zoneTests + "|" + restartsTest
 
 // overTLS is the environment that makes a suite's brokers and clients use TLS and SASL authentication.
 var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
@@ -132,6 +139,7 @@ var suites = []suite{
 	{name: "signs", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, parallel: 4, args: []string{"-run", dropEvidenceTests}},
 	{name: "pauses", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true,
 		args: []string{"-run", clientFailoverTest}},
+	{name: "etl", pkg: "./tests/compat", tags: "rig", full: 20 * time.Minute, args: []string{"-run", restartsTest}},
 	{name: "accident", pkg: "./tests/faults/accident", tags: "rig", full: 30 * time.Minute, divisor: 5, parallel: 3,
 		ci: "TestAccident"},
 	{name: "world", pkg: "./tests/faults/world", tags: "rig", full: 90 * time.Minute, ci: everyTest, lasting: simWorlds,
@@ -174,6 +182,8 @@ var suites = []suite{
 		args: []string{"-run", manyMembers}},
 	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2,
 		divisor: 1},
+	{name: "zones", pkg: "./tests/compat", tags: "rig", full: 30 * time.Minute, alone: true, long: true,
+		args: []string{"-run", zoneTests}},
 	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
 	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, divisor: 10, alone: true},
 	{name: "disks", pkg: "./tests/faults/disks", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},

@@ -13,6 +13,9 @@ import (
 func franzOptions(own ...kgo.Opt) []kgo.Opt {
 	own = append(own, kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil)))
+	if os.Getenv("ZONE_REMEDY") != "" {
+		own = append(own, kgo.MetadataMinAge(time.Second))
+	}
 	if login.CA == "" {
 		return own
 	}

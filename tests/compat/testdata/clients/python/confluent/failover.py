@@ -58,7 +58,8 @@ def consume(name: str) -> None:
 
 
 def copy(name: str) -> None:
-    producer = Producer(COMMON | {"transactional.id": name})
+    remedy: Config = {"connections.max.idle.ms": 5000} if "REMEDY" in os.environ else {}
+    producer = Producer(COMMON | remedy | {"transactional.id": name})
     producer.init_transactions()
     with closing(subscribe(name, {"enable.auto.commit": False})) as consumer:
         while True:
