@@ -65,7 +65,8 @@ func (c *zoneCluster) awaitCommits(apps []*failoverApp) {
 			for p, read := range a.roles["consumer"].partitions {
 				// The source's values are their offsets.
 				if o, _ := offsets.Lookup(failoverSource, int32(p)); o.At <= slices.Max(read.values) {
-					err = errors.Join(err, fmt.Errorf("%s has committed %d in partition %d, and read %d", group, o.At, p, slices.Max(read.values)))
+					err = errors.Join(err, fmt.Errorf("%s has committed %d in partition %d, and read %d",
+						group, o.At, p, slices.Max(read.values)))
 				}
 			}
 			return err

@@ -52,7 +52,8 @@ func TestBytesThatCrossZones(t *testing.T) {
 			for i := range int32(records) {
 				all = append(all, &kgo.Record{Topic: topic, Partition: i % partitions, Value: make([]byte, size)})
 			}
-			cl := rig.NewClient(t, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+			cl := rig.NewClient(t, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+				kgo.ProducerBatchCompression(kgo.NoCompression()))
 			c.must(cl.ProduceSync(ctx, all...).FirstErr())
 		})
 		withoutRack := perByte("read without a rack", 0.4, 0.9, func() { read() })

@@ -141,10 +141,11 @@ var promises = []promise{
 			show: sums(lostWrites + " in {rounds} faults")}},
 	},
 	{
-		name: "zones", minutes: 8, alone: true, loopback: true, zoned: true,
+		name: "zone-failures", minutes: 8, alone: true, loopback: true, zoned: true,
 		claim: "Six brokers run in three zones, each a network namespace. When any zone is killed, or cut off while clients still " +
 			"reach it, writes of the Java client, librdkafka and franz-go resume within 10 s, and their consumers and transactions " +
-			"within 30 s. They lose and skip no record. Only franz-go needs [settings](../guide/failover.md#when-a-zone-fails).",
+			"within 30 s. They lose and skip no record. librdkafka and franz-go have " +
+			"[the guide's settings](../guide/failover.md#when-a-zone-fails).",
 		parts: []part{{suite: "zones", tests: "TestClientsSurviveZones", rounds: 12,
 			show: sums(lostWrites + " in {rounds} faults; {figures}")}},
 	},

@@ -49,7 +49,8 @@ func TestSuspend_AConsumerReadsWhatIsStoredAndThenLooksElsewhere(t *testing.T) {
 		}
 		return r
 	}
-	wait, parked, session := partition.Await{From: end, Replica: kafka.NoBroker, SendsBack: true}, purgatory.New(1, func() {}), &testSubscriber{}
+	wait := partition.Await{From: end, Replica: kafka.NoBroker, SendsBack: true}
+	parked, session := purgatory.New(1, func() {}), &testSubscriber{}
 	c.leader.Subscribe(session)
 	if !c.leader.Await(wait, parked) {
 		t.Fatal("a consumer may not wait at a leader in contact")
