@@ -20,6 +20,7 @@ type ClientConfig struct {
 	Unresponsive    []string // Unresponsive lists other brokers that were tried first and did not respond.
 	Profile         string   // Profile names the profile that Brokers came from, or is empty if they were given another way.
 	ClientID        string
+	Rack            string // Rack is the client.rack of a consumer.
 	Acks            string
 	Linger          time.Duration
 	HasLinger       bool // HasLinger is true if linger.ms was set, even to 0.

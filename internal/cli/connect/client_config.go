@@ -43,6 +43,11 @@ var clientOptions = []clientOption{
 		c.ClientID = v
 		return nil
 	}},
+	{"client.rack", "consume: read from the replica on a broker with this broker.rack, if one is in sync",
+		func(c *ops.ClientConfig, v string) error {
+			c.Rack = v
+			return nil
+		}},
 	{"compression.type", "produce: none, gzip, snappy, lz4 or zstd; default none", func(c *ops.ClientConfig, v string) error {
 		c.Compression = v
 		_, err := ParseCodec(v)

@@ -317,11 +317,18 @@ func (c *consuming) planWhenPossible(ctx context.Context, with planning, topics 
 // planPause is how soon a partition without a leader that answers is looked at again.
 const planPause = 500 * time.Millisecond
 
+// followerRecheck is how often a consumer with a rack asks the leader which replica to read from. By default, franz-go
+// waits 30 minutes for a follower that has died.
+const followerRecheck = 5 * time.Second
+
 // plan looks the topics up and decides what the client reads.
 func (c *consuming) plan(ctx context.Context, with planning, topics []string, r position.OffsetRange) ([]kgo.Opt, error) {
 	adm, client := with.adm, with.client
 	// A marker may be the last thing in a partition: it shows that the end is reached, and a group commits behind it.
 	opts := []kgo.Opt{kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(500 * time.Millisecond), kgo.KeepControlRecords()}
+	if client.Rack != "" {
+		opts = append(opts, kgo.Rack(client.Rack), kgo.RecheckPreferredReplicaInterval(followerRecheck))
+	}
 	if c.o.committed {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}

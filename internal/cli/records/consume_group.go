@@ -48,6 +48,9 @@ func (c *consuming) groupOptions(client ops.ClientConfig, topics []string, first
 
 // tellUnused names settings of groups that do nothing in this run. They are no error: a profile may hold them for other runs.
 func (c *consuming) tellUnused(client ops.ClientConfig) {
+	if client.Rack != "" && c.o.shareGroup != "" {
+		c.app.Talk("client.rack has no effect with --share-group: its members read from the leaders")
+	}
 	switch {
 	case !client.ConsumerProtocol:
 	case c.o.group == "":
