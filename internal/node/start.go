@@ -505,7 +505,7 @@ func (n *Node) open() {
 	}
 	n.server = server.New(server.Options{Handler: n.door, Clock: n.o.Env.Clock, Limits: n.limits(), Log: n.o.Log,
 		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended, Accepted: &n.accepted,
-		Members: n.memberCount})
+		Members: n.memberCount, ResponseBytes: n.door.ResponseBytes})
 	for _, l := range n.doors {
 		n.server.Serve(l)
 	}
@@ -524,6 +524,7 @@ func (n *Node) limits() server.Limits {
 	case n.o.Memory > 0:
 		l.ClientMemory = min(l.ClientMemory, max(n.o.Memory/memoryShare, 1))
 	}
+	l.ResponseMemory = n.budget(l.ResponseMemory, 4)
 	return l
 }
 

@@ -16,6 +16,10 @@ type State struct {
 
 // State returns the health of this group coordinator. `self` is this broker's id.
 func (c *Coordinator) State(self kafka.BrokerID) State {
-	return State{Unloaded: c.host.Unloaded(self), Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()},
-		Most: forNewGroups(c.o.Memory)}
+	return State{Unloaded: c.host.Unloaded(self), Held: c.Held(), Most: forNewGroups(c.o.Memory)}
+}
+
+// Held returns the memory that all groups on this broker use.
+func (c *Coordinator) Held() group.Weight {
+	return group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()}
 }

@@ -81,6 +81,9 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
+	if refusal := a.refuseOversizedProduce(r, &q); refusal != nil {
+		return refusal, nil
+	}
 	if q.Acks < -1 || q.Acks > 1 {
 		return a.produceRefused(r, &q, kafka.ErrInvalidRequiredAcks), nil
 	}

@@ -25,6 +25,7 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -41,6 +42,10 @@ func (a *API) createTopics(r *Request) (*Reply, Pending) {
 	}
 	if slices.ContainsFunc(q.Topics, isUndelete) {
 		return a.undeleteTopic(r, &q)
+	}
+	if most := r.ResponseMax / configsBytes; r.Reserved > 0 && int64(len(q.Topics)) > most {
+		why := fmt.Sprintf("this broker has memory to create %d topics in one request: send fewer at once", most)
+		return respond(r, createRefused(&q, kafka.ErrPolicyViolation, why)), nil
 	}
 	command := controller.CreateTopics{ValidateOnly: q.ValidateOnly}
 	var refused []wire.CreateTopicsResponseTopic

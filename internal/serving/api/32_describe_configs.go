@@ -10,6 +10,7 @@ package api
 // effect says so, and why.
 //
 // Deviations from Apache Kafka:
+//   - If the response would not fit into the memory for responses, every resource gets INVALID_REQUEST.
 //   - An operator asks any broker for the settings of the others.
 //   - A topic that a restore or a link still fills has the read-only entry holdfast.copying.
 //   - Holdfast's commands also get the defaults that Kafka omits, which `cluster config get` shows.
@@ -42,16 +43,12 @@ func (a *API) describeConfigs(r *Request) (*Reply, Pending) {
 		version := r.Header.Version
 		return nil, a.later(r, forwardWait, func(ctx context.Context) wire.Message { return a.describedElsewhere(ctx, other, version, &q) })
 	}
-	out := wire.NewDescribeConfigsResponse()
 	type resource struct {
 		kind wire.ConfigResourceType
 		name string
 	}
 	q.Resources = firsts(q.Resources, func(x *wire.DescribeConfigsRequestResource) resource { return resource{x.ResourceType, x.ResourceName} })
-	for i := range q.Resources {
-		out.Resources = append(out.Resources, a.describeResource(r, &q, &q.Resources[i]))
-	}
-	return respond(r, &out), nil
+	return respond(r, a.describeWithin(r, &q)), nil
 }
 
 // otherBroker is whose settings an operator asks for here, NoBroker if that is nobody else. An

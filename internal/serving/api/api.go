@@ -158,6 +158,10 @@ type Request struct {
 	Received time.Time
 	// Waited is how long a change has waited for earlier requests before that. It counts against its time.
 	Waited time.Duration
+	// Reserved is the memory that the server has reserved for the request and its response, in bytes, and ResponseMax
+	// the most that it reserves for any. Both are 0 without a reservation.
+	Reserved, ResponseMax int64
+
 	Header wire.RequestHeader
 	body   []byte         // valid during Begin only
 	bare   bool           // body is a message of a login, and there is no header
@@ -421,6 +425,9 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 	}
 	if int(r.Header.Key) < apiKeys {
 		a.stats.requests[r.Header.Key].Add(1)
+	}
+	if refusal := a.refuseOversized(r); refusal != nil {
+		return refusal, nil
 	}
 	if s := a.quotasOf(r); s != nil {
 		return a.metered(r, s, h.begin)

@@ -39,6 +39,8 @@
 //	table.go          the table of APIs: key, versions, handler
 //	order.go          which requests of a connection wait for which
 //	reply.go          replies: bytes and file ranges
+//	response_size.go  the memory that a response reserves before it is built
+//	describe_configs_reply.go  replies of DescribeConfigs, encoded one resource at a time
 //	run.go            requests that wait for the controller or a disk
 //	acls.go           what requests about access rules have in common
 //	permissions.go    the table of rights: what each request needs

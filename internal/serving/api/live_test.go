@@ -30,6 +30,7 @@ const address = "broker:9092"
 // encoded by a Kafka client's own library, so that a mistake of our codec shows.
 type live struct {
 	level  meta.FeatureLevel // the newest that its version knows; 0: all
+	memory int64             // the limit of its container; 0: none
 	t      testing.TB
 	ground *env.Test
 	config *config.Broker
@@ -93,7 +94,7 @@ func newLive(t testing.TB, extra ...config.Setting) *live {
 func (l *live) start() {
 	l.t.Helper()
 	n, err := node.Start(context.Background(), node.Options{Env: l.ground.Env, Config: l.config, DataDir: "/data", Version: "test",
-		Log: slog.New(l.log), Level: l.level})
+		Log: slog.New(l.log), Level: l.level, Memory: l.memory})
 	if err != nil {
 		l.t.Fatal(err)
 	}

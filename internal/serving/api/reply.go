@@ -26,6 +26,9 @@ type Reply struct {
 	last     bool   // the connection is closed behind it
 	why      string // the connection is closed
 	details  []any  // of why, for the log
+	// reserved is how many bytes of buf the server has reserved, and unreserve ends that reservation.
+	reserved  int
+	unreserve func()
 }
 
 // FilePart is a run of bytes of a segment. Its source is retained until the
@@ -161,6 +164,12 @@ func (r *Reply) Seal() int64 {
 // Bytes are all bytes of a plain reply.
 func (r *Reply) Bytes() []byte { return r.buf }
 
+// SetReserved notes that the server has reserved so many bytes for the reply. Release calls `unreserve`.
+func (r *Reply) SetReserved(bytes int, unreserve func()) { r.reserved, r.unreserve = bytes, unreserve }
+
+// Unreserved returns the memory of the reply's own bytes that no reservation covers.
+func (r *Reply) Unreserved() int { return cap(r.buf) - r.reserved }
+
 // Each walks the reply in order: more for bytes that something follows, file for
 // verified ranges, last for the bytes at the end.
 func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
@@ -227,6 +236,10 @@ func (r *Reply) Release() {
 	if r.shared != nil {
 		r.shared.release()
 		r.shared = nil
+	}
+	if r.unreserve != nil {
+		r.unreserve()
+		r.reserved, r.unreserve = 0, nil
 	}
 	clear(r.files)
 	r.files = r.files[:0]

@@ -56,7 +56,7 @@ func later(r *Request, limit time.Duration, work func(context.Context) wire.Mess
 	// The frame is gone when work runs: keep what the reply needs.
 	kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 	ctx, cancel := context.WithTimeout(context.Background(), limit-r.Waited)
-	b := &background{unsent: unsent{conn: r.Conn}, cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
+	b := &background{unsent: unsent{conn: r.Conn, reserved: r.Reserved}, cancel: cancel, deadline: r.Received.Add(backgroundMax + limit)}
 	go func() {
 		defer cancel()
 		reply := replyWith(kept, work(ctx))

@@ -35,7 +35,7 @@ func txnHandler[Q wire.Message](answer func(txnCall, Q) (*Reply, Pending)) func(
 }
 
 func newTxnCall(a *API, r *Request) txnCall {
-	kept := &Request{Conn: r.Conn, Received: r.Received, Waited: r.Waited, Header: r.Header}
+	kept := &Request{Conn: r.Conn, Received: r.Received, Waited: r.Waited, Reserved: r.Reserved, Header: r.Header}
 	return txnCall{a: a, coordinator: a.o.Transactions, request: kept}
 }
 

@@ -6,6 +6,8 @@ import "sync/atomic"
 // That can take long, because hundreds of responses can queue behind a waiting fetch.
 type unsent struct {
 	conn *Conn
+	// reserved is the request's reservation, which is not charged again.
+	reserved int64
 	// The bytes charged. It is 0 before the response is finished, and `settled` after the response was taken or
 	// abandoned.
 	bytes atomic.Int64
@@ -19,7 +21,7 @@ func (u *unsent) count(reply *Reply) {
 	if u.conn.Owes == nil || isBroker(u.conn) {
 		return
 	}
-	bytes := int64(cap(reply.Bytes()))
+	bytes := max(int64(cap(reply.Bytes()))-u.reserved, 0)
 	u.add(bytes)
 	if !u.bytes.CompareAndSwap(0, bytes) {
 		u.add(-bytes)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"container/list"
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -75,6 +76,8 @@ type conn struct {
 	appended atomic.Int64
 	// handling: the reader has a request whose answer is neither owed nor written yet.
 	handling atomic.Bool
+	// endWait is set while the reader waits for a reservation, and ends that wait.
+	endWait atomic.Pointer[context.CancelFunc]
 
 	// The goroutine that has drained the queue rests until there is something to do or
 	// the watch comes by, for a new one would have to grow its stack again.
@@ -102,6 +105,8 @@ type entry struct {
 	from    pool  // where held was taken
 	asked   int   // bytes of the request
 	since   int64 // when it came
+	// response is the request's reservation, until the reply takes it over.
+	response *reservation
 }
 
 // readyMax bounds the replies of one connection that are ready and cannot leave yet, in
@@ -109,12 +114,12 @@ type entry struct {
 // holds no more than that and one reply. The reader waits.
 const readyMax = 1 << 20
 
-// size is how much memory a ready reply takes.
+// size is how much memory a ready reply takes beyond its reservation.
 func (e *entry) size() int {
 	if e.reply == nil {
 		return 0
 	}
-	return cap(e.reply.Bytes())
+	return e.reply.Unreserved()
 }
 
 func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
@@ -194,9 +199,7 @@ func (c *conn) serve() {
 		}
 		reply, pending, err := c.begin(&f, now)
 		e := entry{reply: reply, pending: pending, order: f.turn.order, asked: len(f.bytes), since: c.lastFrame.Load()}
-		if pending != nil && pending.Holds() {
-			e.held, e.from = c.hold(&f)
-		}
+		c.takeMemory(&e, &f)
 		c.release(&f)
 		if err != nil {
 			c.explain(err)
@@ -245,7 +248,7 @@ func (c *conn) endReading(err error) {
 	switch err {
 	case io.EOF:
 		c.finish()
-	case errClientLeft:
+	case errClientLeft, errNoResponseMemory:
 		c.finish()
 		c.halfClose() // its requests are unread
 	}
@@ -270,6 +273,10 @@ func (c *conn) finish() {
 
 func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 	r := api.Request{Conn: &c.api, Received: now, Waited: f.turn.waited}
+	if f.response != nil {
+		f.response.clientSince.Store(0)
+		r.Reserved, r.ResponseMax = f.response.bytes, c.s.responses.large.size
+	}
 	if err := r.Parse(f.bytes); err != nil {
 		return nil, nil, &badFrame{err.Error()}
 	}
@@ -285,6 +292,17 @@ func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 func timedOut(err error) bool {
 	n, ok := errors.AsType[net.Error](err)
 	return ok && n.Timeout()
+}
+
+// takeMemory moves to the entry what it needs of its frame's memory.
+func (c *conn) takeMemory(e *entry, f *frame) {
+	e.response, f.response = f.response, nil
+	switch {
+	case e.pending == nil:
+		c.letGo(e)
+	case e.response == nil && e.pending.Holds():
+		e.held, e.from = c.hold(f)
+	}
 }
 
 // hold takes the frame's reservation over, or makes one for a frame that was
@@ -319,7 +337,14 @@ func (c *conn) memory() pool {
 	return c.s.memory
 }
 
+// letGo releases the memory of an entry's request. Its reply, if it has one, keeps what it needs of the reservation.
 func (c *conn) letGo(e *entry) {
+	if e.response != nil && e.reply != nil {
+		e.response.handTo(e.reply)
+	} else {
+		e.response.release()
+	}
+	e.response = nil
 	if e.held > 0 {
 		e.from.Release(e.held)
 		e.held = 0
@@ -339,6 +364,8 @@ func (c *conn) explain(err error) {
 		c.logClose(slog.LevelWarn, auth.ErrAltered.Error(), "broker", who.Broker)
 	case err == errClientLeft:
 		c.logClose(slog.LevelInfo, errClientLeft.Error())
+	case err == errNoResponseMemory:
+		c.logClose(slog.LevelWarn, errNoResponseMemory.Error(), "waited", responseWaitMax)
 	case errors.Is(err, io.ErrUnexpectedEOF) && !c.stop.Load():
 		c.s.stats.BadFrames.Add(1)
 		c.logClose(slog.LevelInfo, "it ended in the middle of a request")
@@ -610,6 +637,7 @@ func (c *conn) stopReading() {
 	c.leaving.Store(c.requests.Load() > 0)
 	c.stop.Store(true)
 	_ = c.nc.SetReadDeadline(c.s.o.Clock.Now())
+	c.endReservationWait()
 	c.poke()  // what may wait for ever is answered now
 	c.freed() // the reader may sit out its client's silence
 }
@@ -638,6 +666,7 @@ func (c *conn) isGone() bool {
 func (c *conn) close() {
 	c.once.Do(func() {
 		close(c.gone)
+		c.endReservationWait()
 		c.alarm.Stop()
 		if c.stop.Load() && c.requests.Load() == 0 {
 			vnet.ResetOnClose(c.nc)

@@ -42,6 +42,9 @@
 //  9. No connection is closed from this side without a line in the log, or a count where there
 //     would be too many.
 //
+//  10. A request whose response can be large reserves it before the request is read. Produce, Fetch,
+//     heartbeats and other brokers never wait for that memory.
+//
 // Deviations from Apache Kafka:
 //   - Each request has a largest size of its own, from 64 KiB to 100 MiB
 //     (wire.Limits). socket.request.max.bytes can only lower it.
@@ -80,5 +83,6 @@
 //	progress.go how fast requests come, and who makes room for others
 //	unauthenticated.go  clients that have not logged in
 //	console_conn.go  connections that are given away: to a console's guest, to a leader's pushes
+//	response_memory.go  memory for large responses, reserved before they are built
 //	unread.go   memory for replies that clients do not take
 package server

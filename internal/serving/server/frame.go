@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/api"
 )
 
 // smallFrame is the largest frame, with its four length bytes, that is handled
@@ -62,6 +63,7 @@ type frame struct {
 	reserved int64
 	from     pool // where reserved was taken
 	turn     requestOrder
+	response *reservation // nil if the request has none
 }
 
 func (c *conn) release(f *frame) {
@@ -72,6 +74,7 @@ func (c *conn) release(f *frame) {
 	if f.reserved > 0 {
 		f.from.Release(f.reserved)
 	}
+	f.response.release()
 	*f = frame{}
 }
 
@@ -121,31 +124,44 @@ func (c *conn) readFrame() (frame, error) {
 	}
 	if small {
 		f := frame{bytes: c.buf[c.start+4 : c.start+4+size], turn: t}
+		if err := c.reserveResponse(&f, f.bytes, size); err != nil {
+			return frame{}, err
+		}
 		c.start += 4 + size
 		return f, nil
 	}
-	f, err := c.readLarge(size)
-	f.turn = t
-	return f, err
+	return c.readLarge(size, t)
 }
 
 // readLarge reads a frame that does not fit the connection's buffer. Its key is
 // looked at first, because each kind of request has its own largest size, and
 // its cost is reserved before a byte is allocated.
-func (c *conn) readLarge(size int) (frame, error) {
+func (c *conn) readLarge(size int, t requestOrder) (frame, error) {
 	key := kafka.APIKey(binary.BigEndian.Uint16(c.buf[c.start+4:]))
 	frameMax, factor := c.s.o.Handler.Limits(&c.api, key)
 	if size > frameMax {
 		return frame{}, &badFrame{fmt.Sprintf("frame of %d bytes for %s, which takes at most %d", size, wire.Label(key), frameMax)}
 	}
 	if c.api.NeedsLogin() {
-		return c.readPreAuthFrame(size)
+		f, err := c.readPreAuthFrame(size)
+		f.turn = t
+		return f, err
 	}
-	f := frame{from: c.memory()}
-	f.reserved = min(int64(size)*int64(factor), f.from.size)
-	c.frameSince.Store(0) // waiting for memory is not the client's fault
-	if err := c.s.acquire(f.from, f.reserved); err != nil {
-		return frame{}, err
+	f := frame{from: c.memory(), turn: t}
+	if c.s.o.ResponseBytes != nil && api.ReservesResponse(&c.api, key) {
+		if err := c.need(smallFrame); err != nil {
+			return frame{}, err
+		}
+		if err := c.reserveResponse(&f, c.buf[c.start+4:c.end], size); err != nil {
+			return frame{}, err
+		}
+	}
+	if f.response == nil {
+		f.reserved = min(int64(size)*int64(factor), f.from.size)
+		c.frameSince.Store(0) // waiting for memory is not the client's fault
+		if err := c.s.acquire(f.from, f.reserved); err != nil {
+			return frame{}, err
+		}
 	}
 	c.frameGot.Store(0)
 	c.frameHeld.Store(f.reserved)

@@ -44,6 +44,7 @@ type Limits struct {
 	ClientMemory     int64         // bytes of client frames and their decoding, all connections
 	BrokerMemory     int64         // the same for the connections of other brokers, never taken by clients
 	ReplyMemory      int64         // bytes of clients' replies that are ready and have not left, all connections
+	ResponseMemory   int64         // bytes of the requests that reserve their responses, and of those responses
 	Proof            time.Duration // from accept to the proof of a broker, where clients have no connections left
 	Handshake        time.Duration // that a client may take for its part of a TLS handshake
 	Handshakes       int           // that wait for their clients for more than a second
@@ -64,6 +65,7 @@ func DefaultLimits() Limits {
 		ClientMemory:     256 << 20,
 		BrokerMemory:     64 << 20,
 		ReplyMemory:      128 << 20,
+		ResponseMemory:   1 << 30,
 		Proof:            10 * time.Second,
 		Handshake:        10 * time.Second,
 		Handshakes:       2_000,
@@ -99,6 +101,8 @@ type Options struct {
 	// address, where a running broker can be told otherwise; nil: as in Limits. It
 	// never waits.
 	Connections func(ip string) (open, perIP int)
+	// ResponseBytes is api.Door.ResponseBytes; nil: no response is reserved. It never waits.
+	ResponseBytes func(c *api.Conn, head []byte, size int) int64
 	// Members is how many brokers the cluster has, with which the reserve grows; nil: it does not. It never waits.
 	Members func() int
 	// Admits reports whether another connection may come from an address now, and counts it;
@@ -144,6 +148,7 @@ type Server struct {
 	// it, so nothing that waits for acknowledgements may hold it.
 	brokers   pool
 	strangers pool // of clients that have not logged in
+	responses *responseMemory
 	unread    unread
 	stats     Stats
 	closings  closeLog
@@ -175,6 +180,7 @@ func New(o Options) *Server {
 	s := &Server{o: o, ticks: clock.NewTicks(o.Clock), memory: newPool(o.Limits.ClientMemory), brokers: newPool(o.Limits.BrokerMemory),
 		strangers: newPool(preAuthMemory), handshakes: newHandshakes(), decryptBuffers: newDecryptBuffers()}
 	s.closings.since = s.ticks.Now()
+	s.responses = newResponseMemory(o.Limits.ResponseMemory)
 	s.unread.max = o.Limits.ReplyMemory
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.conns = make(map[*conn]struct{})
@@ -320,6 +326,8 @@ func (s *Server) watch() {
 		s.handshakes.trim(now, s.o.Limits.Handshakes)
 		s.makeRoom(now, all)
 		s.shed()
+		s.responses.small.closeSlowHolders(now)
+		s.responses.large.closeSlowHolders(now)
 		s.closings.logSummary(s.o.Log, now, closeLogWindow)
 	}
 }

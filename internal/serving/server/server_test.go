@@ -150,7 +150,11 @@ func start(t *testing.T, change func(*server.Limits)) *world {
 	if change != nil {
 		change(&limits)
 	}
-	w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: limits, Log: slog.New(slog.NewTextHandler(&w.said, nil))})
+	o := server.Options{Handler: w.echo, Clock: w.wall, Limits: limits, Log: slog.New(slog.NewTextHandler(&w.said, nil))}
+	if limits.ResponseMemory == responseMemory {
+		o.ResponseBytes = reservedByID
+	}
+	w.server = server.New(o)
 	l, err := w.net.Listen("broker:9092")
 	if err != nil {
 		t.Fatal(err)

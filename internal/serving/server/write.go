@@ -38,7 +38,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 	defer c.writeSince.Store(0)
 	held := 0
 	for _, r := range replies {
-		held += cap(r.Bytes())
+		held += r.Unreserved()
 	}
 	c.owes(held)
 	defer c.owes(-held)

@@ -18,7 +18,7 @@ type Cage struct{ dir string }
 // test is Missing "cgroup".
 func NewCage(tb testing.TB, controller string, limits map[string]string) *Cage {
 	tb.Helper()
-	c := &Cage{dir: filepath.Join("/sys/fs/cgroup", controller, fmt.Sprintf("holdfast-rig-%d-%d", os.Getpid(), time.Now().UnixNano()))}
+	c := &Cage{dir: filepath.Join(ownCgroup(controller), fmt.Sprintf("holdfast-rig-%d-%d", os.Getpid(), time.Now().UnixNano()))}
 	if err := os.Mkdir(c.dir, 0o755); err != nil {
 		Missing(tb, "cgroup", err.Error())
 	}
@@ -38,6 +38,24 @@ func NewCage(tb testing.TB, controller string, limits map[string]string) *Cage {
 	}
 	return c
 }
+
+// ownCgroup returns the directory of this process's control group, so that a cage stays within the limits that the
+// test runs under. A container may see its group only as the root.
+func ownCgroup(controller string) string {
+	root := filepath.Join("/sys/fs/cgroup", controller)
+	text, _ := os.ReadFile("/proc/self/cgroup") // Without it, the root remains.
+	for line := range strings.Lines(string(text)) {
+		if _, group, found := strings.Cut(strings.TrimSpace(line), ":"+controller+":"); found {
+			if _, err := os.Stat(filepath.Join(root, group)); err == nil {
+				return filepath.Join(root, group)
+			}
+		}
+	}
+	return root
+}
+
+// Dir is the directory of the control group.
+func (c *Cage) Dir() string { return c.dir }
 
 // Take puts a running process into the cage. What it had before is not counted.
 func (c *Cage) Take(p *Process) error {
