@@ -6,10 +6,12 @@ import (
 
 	"holdfast/internal/cli"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/node/machine"
 	"holdfast/internal/storage/objects/azure"
 )
 
 func main() {
 	archivestore.RegisterAzure(azure.Opener{Getenv: os.Getenv}.Open)
+	machine.LimitDecompression()
 	os.Exit(cli.Main(os.Args))
 }

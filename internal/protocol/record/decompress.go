@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -144,7 +145,7 @@ func (d *zstdDecoder) release() {
 // decodeZstdWhole appends the decompressed form of payload to dst, at most
 // limit bytes of it, without ever allocating a window: the output itself is the
 // history. A declared size is not believed; the output grows as it is produced.
-func decodeZstdWhole(dst, payload []byte, limit int) ([]byte, error) {
+func decodeZstdWhole(dst, payload []byte, limit int, memory *reservation) ([]byte, error) {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
 		zstd.WithDecoderMaxWindow(zstdWindowLimit), zstd.WithDecoderMaxMemory(max(zstdWindowLimit, uint64(limit))),
 		zstd.WithDecodeAllCapLimit(true))
@@ -153,6 +154,7 @@ func decodeZstdWhole(dst, payload []byte, limit int) ([]byte, error) {
 	}
 	defer d.Close()
 	for size := min(limit, zstdWindowMax); ; size = min(limit, size*4) {
+		memory.await(2 * size) // The second half is for what the caller makes of the output.
 		buf := make([]byte, len(dst), len(dst)+size)
 		copy(buf, dst)
 		out, err := d.DecodeAll(payload, buf)
@@ -171,37 +173,56 @@ func decodeZstdWhole(dst, payload []byte, limit int) ([]byte, error) {
 // more than limit bytes: what would, fails with ErrTooLarge. Other errors wrap
 // ErrCompression or ErrCodec.
 func Decompress(dst []byte, codec Codec, src []byte, limit int) ([]byte, error) {
+	return decompress(dst, codec, src, limit, &reservation{})
+}
+
+// wholeFactor is the memory that is reserved for each byte of output: for the byte, for the growth of its buffer, and
+// for what the caller makes of it.
+const wholeFactor = 3
+
+// decompress is Decompress with its memory reserved. The size of the output is not known in advance. If the
+// reservation cannot grow with it, decompress drops the output, waits for the whole size, and begins again.
+func decompress(dst []byte, codec Codec, src []byte, limit int, memory *reservation) ([]byte, error) {
 	if codec == None {
 		if len(src) > limit {
 			return dst, ErrTooLarge
 		}
 		return append(dst, src...), nil
 	}
-	out, err := decompressStream(dst, codec, src, limit)
+	memory.await(wholeFactor * largestBlock(codec, src, limit))
+	out, size, err := decompressStream(dst, codec, src, limit, memory)
+	if errors.Is(err, errNoMemory) {
+		memory.await(wholeFactor * size)
+		out, _, err = decompressStream(slices.Grow(dst, size), codec, src, limit, memory)
+	}
 	if errors.Is(err, errWindow) {
-		return decodeZstdWhole(dst, src, limit)
+		return decodeZstdWhole(dst, src, limit, memory)
 	}
 	return out, err
 }
 
-func decompressStream(dst []byte, codec Codec, src []byte, limit int) ([]byte, error) {
+// decompressStream appends the output to dst. With errNoMemory, it returns only the size of the output.
+func decompressStream(dst []byte, codec Codec, src []byte, limit int, memory *reservation) (out []byte, size int, err error) {
 	d, err := openDecoder(codec, src, limit)
 	if err != nil {
-		return dst, err
+		return dst, 0, err
 	}
 	defer d.release()
 	w := window{r: d, buf: windows.Get().(*[windowSize]byte), left: limit}
 	defer windows.Put(w.buf)
-	out := dst
-	for {
+	out = dst
+	for w.err != io.EOF {
 		b := w.ensure(windowSize)
 		if w.err != nil && w.err != io.EOF {
-			return dst, decodeFault(w.err)
+			return dst, 0, decodeFault(w.err)
 		}
-		out = append(out, b...)
+		size += len(b)
 		w.pos = w.end
-		if w.err == io.EOF {
-			return out, nil
+		if err == nil && memory.tryGrow(wholeFactor*size) {
+			out = append(out, b...)
+		} else {
+			out, err = dst, errNoMemory
 		}
 	}
+	return out, size, err
 }

@@ -60,6 +60,8 @@
 //	stream.go      the same walk over a decompressing stream, in constant memory
 //	varint.go      zigzag varints
 //	iterate.go     Iterate: full records for readers
+//	search.go      FirstFrom: a search by time, as a stream
+//	budget.go      the memory that batches share while they are decompressed whole
 //	builder.go     Builder: batches made by ourselves
 //	control.go     control records: transaction markers
 //	gap.go         batches in the place of records that were given up

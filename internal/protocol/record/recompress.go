@@ -31,12 +31,14 @@ func Recompress(b []byte, h Header, c Compression, r Rules) ([]byte, Header, err
 	if from == c.Codec {
 		return b, h, nil
 	}
+	memory := reservation{from: decompressionBudget}
+	defer memory.release()
 	buffers := recompressPool.Get().(*recompressBuffers)
 	defer buffers.release()
 	var err error
 	records := b[HeaderSize:]
 	if from != None {
-		if buffers.plain, err = Decompress(buffers.plain[:0], from, records, r.maxDecompressed()); err != nil {
+		if buffers.plain, err = decompress(buffers.plain[:0], from, records, r.maxDecompressed(), &memory); err != nil {
 			return nil, Header{}, rejectRecords(err)
 		}
 		records = buffers.plain

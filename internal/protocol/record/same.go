@@ -48,6 +48,9 @@ func ignoreTooLarge(err error) error {
 // contentDigest returns a SHA-256 hash of the keys, values and headers in the batch b, whose header is h.
 func contentDigest(b []byte, h Header, limit int) (sum [sha256.Size]byte, err error) {
 	payload, codec := b[HeaderSize:], h.Attributes.Compression()
+	memory := reservation{from: decompressionBudget}
+	defer memory.release()
+	memory.await(largestBlock(codec, payload, limit))
 	if codec == None {
 		sum, err = digest(bytes.NewReader(payload), h.Count, limit)
 	} else {
@@ -59,7 +62,7 @@ func contentDigest(b []byte, h Header, limit int) (sum [sha256.Size]byte, err er
 	}
 	// The zstd window is too large for streaming, so decompress the whole payload, as scanRecords does.
 	if errors.Is(err, errWindow) {
-		if payload, err = decodeZstdWhole(nil, payload, limit); err == nil {
+		if payload, err = decodeZstdWhole(nil, payload, limit, &memory); err == nil {
 			sum, err = digest(bytes.NewReader(payload), h.Count, limit)
 		}
 	}

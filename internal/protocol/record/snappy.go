@@ -110,6 +110,29 @@ func (d *snappyDecoder) next() ([]byte, error) {
 	return block, nil
 }
 
+// largestBlock returns the most bytes that the streaming decoder holds for one block of a payload, up to `limit`. It
+// is 0 for the codecs other than snappy, whose blocks have a small size limit. The decoder reports malformed blocks.
+func largestBlock(codec Codec, payload []byte, limit int) (largest int) {
+	if codec != Snappy {
+		return 0
+	}
+	blocks := snappyDecoder{src: payload, raw: true}
+	if len(payload) >= len(xerialHeader) && bytes.HasPrefix(payload, xerialHeader[:xerialMagicSize]) {
+		blocks = snappyDecoder{src: payload[len(xerialHeader):]}
+	}
+	for {
+		block, err := blocks.next()
+		if err != nil {
+			return min(largest, limit)
+		}
+		size, err := snappySize(block)
+		if err != nil {
+			return min(largest, limit)
+		}
+		largest = max(largest, size)
+	}
+}
+
 // decodeSnappy decodes one block into dst, or into a new slice if dst is too short. It does not use package s2, whose
 // decoder accepts extensions (a copy at distance 0) that clients cannot read.
 func decodeSnappy(dst, block []byte) ([]byte, error) {

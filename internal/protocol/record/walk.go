@@ -145,6 +145,9 @@ func scanRecords(b []byte, h Header, s scan, limit int) (scan, error) {
 	if int(h.Count) > limit/recordSizeMin {
 		return s, fmt.Errorf("%d records in at most %d bytes: %w", h.Count, limit, ErrTooLarge)
 	}
+	memory := reservation{from: decompressionBudget}
+	defer memory.release()
+	memory.await(largestBlock(codec, payload, limit))
 	start := s
 	err := s.walkCompressed(codec, payload, h.Count, limit)
 	if errors.Is(err, errWindow) {
@@ -152,7 +155,7 @@ func scanRecords(b []byte, h Header, s scan, limit int) (scan, error) {
 		// Its records are decompressed as a whole instead, within the same limit.
 		s = start
 		var whole []byte
-		if whole, err = decodeZstdWhole(nil, payload, limit); err == nil {
+		if whole, err = decodeZstdWhole(nil, payload, limit, &memory); err == nil {
 			err = s.walk(whole, h.Count)
 		}
 	}

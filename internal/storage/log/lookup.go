@@ -148,40 +148,21 @@ func (k *lookup) checkWay(w *logfile.Walk, to int64) error {
 	return k.l.checkRead(k.s, w.Began, min(to+1, k.known.size))
 }
 
-// errFound ends an iteration.
-var errFound = errors.New("found")
-
 // inBatch finds the first record of one batch with a time of at least ts, at or
 // above from.
 func (k *lookup) inBatch(h record.Header, at int64, ts kafka.Timestamp) (TimestampOffset, bool, error) {
 	if err := k.l.checkRead(k.s, at, at+int64(h.Size())); err != nil {
 		return TimestampOffset{}, false, err
 	}
-	batch := make([]byte, h.Size())
-	if err := k.s.readFull(batch, at); err != nil {
-		return TimestampOffset{}, false, err
+	var unread error
+	r, found, err := record.FirstFrom(h.Size(), func(batch []byte) error {
+		unread = k.s.readFull(batch, at)
+		return unread
+	}, k.from, ts)
+	if err != nil && unread == nil {
+		err = &CorruptionError{File: k.s.name, Position: at, Offset: h.BaseOffset, Cause: err}
 	}
-	wrong := func(err error) error {
-		return &CorruptionError{File: k.s.name, Position: at, Offset: h.BaseOffset, Cause: err}
-	}
-	if err := record.Verify(batch); err != nil {
-		return TimestampOffset{}, false, wrong(err)
-	}
-	var found TimestampOffset
-	err := record.Iterate(batch, 0, func(r record.Record) error {
-		if r.Offset < k.from || r.Timestamp < ts {
-			return nil
-		}
-		found = TimestampOffset{Timestamp: r.Timestamp, Offset: r.Offset}
-		return errFound
-	})
-	if errors.Is(err, errFound) {
-		return found, true, nil
-	}
-	if err != nil {
-		err = wrong(err)
-	}
-	return TimestampOffset{}, false, err
+	return TimestampOffset{Timestamp: r.Timestamp, Offset: r.Offset}, found, err
 }
 
 // highest is the largest batch timestamp of the segment below upTo.
