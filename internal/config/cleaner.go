@@ -27,6 +27,19 @@ func cleanerOf(v map[string]Value) Cleaner {
 	return c
 }
 
+// keyMemoryShare limits the default dedupe buffer to 1/keyMemoryShare of a container's memory.
+const keyMemoryShare = 8
+
+// CleanerIn returns the compaction settings in a container with `memory` bytes, where 0 means no limit. A small
+// container lowers log.cleaner.dedupe.buffer.size, unless the operator has set it.
+func (b *Broker) CleanerIn(memory int64) Cleaner {
+	c := b.Cleaner
+	if _, _, isSet := b.layers.lookup("log.cleaner.dedupe.buffer.size"); !isSet && memory > 0 {
+		c.KeyMemory = min(c.KeyMemory, memory/keyMemoryShare/int64(max(c.Threads, 1)))
+	}
+	return c
+}
+
 // clampFloat limits x to the range [low, high]. It returns `high` if x is NaN.
 func clampFloat(x, low, high float64) float64 {
 	if x <= high {

@@ -249,6 +249,7 @@ func (n *Node) build(background context.Context) {
 	id := n.dir.Identity()
 	n.fetcher = fetcher.New(fetcher.Options{Self: id.NodeID, Epoch: n.brokerEpoch, Clock: n.o.Env.Clock, Log: n.o.Log, Flusher: n.dir,
 		TakesPushes:    n.o.Config.ReplicaPush,
+		Memory:         n.o.Memory,
 		DiskFull:       n.dir.Full,
 		Fill:           func() groupretention.Fill { return n.broker.Fills.Own() },
 		Data:           func(b kafka.BrokerID, session int) fetcher.Client { return n.peers.ForSession(b, session) },
@@ -257,7 +258,7 @@ func (n *Node) build(background context.Context) {
 		Control:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)
 	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
-		Settings: func() config.Cleaner { return n.broker.Settings().Cleaner }, Allowed: func() bool { return n.broker.Compacts() },
+		Settings: func() config.Cleaner { return n.broker.Settings().CleanerIn(n.o.Memory) }, Allowed: func() bool { return n.broker.Compacts() },
 		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
 	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
@@ -525,6 +526,8 @@ func (n *Node) limits() server.Limits {
 		l.ClientMemory = min(l.ClientMemory, max(n.o.Memory/memoryShare, 1))
 	}
 	l.ResponseMemory = n.budget(l.ResponseMemory, 4)
+	l.ReplyMemory = n.budget(l.ReplyMemory, 8)
+	l.BrokerMemory = n.budget(l.BrokerMemory, 16)
 	return l
 }
 

@@ -18,6 +18,7 @@ func newTierReader(n *Node) *tierread.Reader {
 		stores.Env.FS = n.o.Mounts
 	}
 	return tierread.New(tierread.Options{Clock: n.o.Env.Clock, Log: n.o.Log, Open: stores.Archive,
+		CacheBytes:     int(n.budget(tierread.CacheBytesDefault, 8)),
 		Source:         func(id kafka.TopicIDPartition) tierread.Source { return tierread.SourceOf(n.quorum.Image(), id) },
 		BytesPerSecond: func() int64 { return n.broker.Settings().TierReadRate },
 		Damaged: func(ctx context.Context, id kafka.TopicIDPartition, in tierread.Source, damage error) {

@@ -41,6 +41,9 @@ func SourceOf(image *meta.Image, id kafka.TopicIDPartition) Source {
 	return Source{Archive: image.Archive().ID, Manifest: archive.ObjectOf(m), Evictable: t.Evictable, Uploaded: m.End}
 }
 
+// CacheBytesDefault is the size of the cache unless Options.CacheBytes is set.
+const CacheBytesDefault = 128 << 20
+
 // Options are the dependencies of a Reader. All fields except CacheBytes are required.
 type Options struct {
 	Clock clock.Clock
@@ -53,7 +56,7 @@ type Options struct {
 	Damaged func(ctx context.Context, id kafka.TopicIDPartition, in Source, damage error)
 	// BytesPerSecond returns remote.log.manager.fetch.max.bytes.per.second. It must not wait.
 	BytesPerSecond func() int64
-	// CacheBytes limits the memory of the cache. Zero means 128 MiB.
+	// CacheBytes limits the memory of the cache. Zero means CacheBytesDefault.
 	CacheBytes int
 }
 

@@ -11,7 +11,7 @@ import (
 // New returns a Reader. The caller must call Run.
 func New(o Options) *Reader {
 	if o.CacheBytes == 0 {
-		o.CacheBytes = 128 << 20
+		o.CacheBytes = CacheBytesDefault
 	}
 	r := &Reader{o: o, kick: make(chan struct{}, 1), lookups: make(chan struct{}, lookupsMax)}
 	r.histories = map[kafka.TopicIDPartition]*history{}

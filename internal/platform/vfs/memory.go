@@ -48,14 +48,14 @@ var (
 	cgroupV2 = cgroupLayout{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
 )
 
-// enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is below the
-// machine's total. The root is included because a container often sees its cgroup under the host's name but has it
+// enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is at most the
+// machine's total. Under LXD the two are equal, because /proc/meminfo shows the container's limit. The root is included because a container often sees its cgroup under the host's name but has it
 // mounted as the root.
 func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all []Memory) {
 	for group = path.Join("/", group); ; group = path.Dir(group) {
 		for _, name := range g.limits {
 			limit, isSet := numberIn(fsys, path.Join(g.root, group, name))
-			if !isSet || limit >= machine {
+			if !isSet || limit > machine {
 				continue
 			}
 			used, isKnown := numberIn(fsys, path.Join(g.root, group, g.used))
@@ -77,7 +77,7 @@ func (g cgroupLayout) withInherited(fsys FS, all []Memory, machine int64) []Memo
 		return all
 	}
 	limit, isSet := numberAfter(readPseudo(fsys, path.Join(g.root, "memory.stat")), g.inherited, 63)
-	if !isSet || limit >= machine || slices.ContainsFunc(all, func(m Memory) bool { return m.Total <= limit }) {
+	if !isSet || limit > machine || slices.ContainsFunc(all, func(m Memory) bool { return m.Total <= limit }) {
 		return all
 	}
 	return append(all, Memory{Total: limit})

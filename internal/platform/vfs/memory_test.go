@@ -28,6 +28,8 @@ func TestMemories(t *testing.T) {
 		files map[string]string
 		want  []vfs.Memory
 	}{
+		"a limit that is shown as the machine's memory": {map[string]string{"/proc/self/cgroup": "0::/\n",
+			"/sys/fs/cgroup/memory.max": "1024000\n"}, []vfs.Memory{machine, {0, 1024000}}},
 		"no limit": {map[string]string{"/proc/self/cgroup": "0::/a\n", "/sys/fs/cgroup/a/memory.max": "max\n"}, []vfs.Memory{machine}},
 		"a pod's limit, and a service's own": {map[string]string{"/proc/self/cgroup": "0::/pod/app\n",
 			"/sys/fs/cgroup/pod/memory.max": "9000\n", "/sys/fs/cgroup/pod/memory.current": "8000\n",

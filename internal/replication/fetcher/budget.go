@@ -21,6 +21,14 @@ const (
 	fetchBytesMin = 64 << 10
 )
 
+// budgetIn returns budgetDefault, or a sixteenth of a container's memory if that is less. 0 means no container.
+func budgetIn(memory int64) int {
+	if memory <= 0 {
+		return budgetDefault
+	}
+	return int(min(budgetDefault, memory/16))
+}
+
 // loan is the number of bytes that one fetch session has borrowed from the shared half of the budget.
 type loan struct {
 	isOpen bool

@@ -44,6 +44,8 @@ type Options struct {
 	Control func(kafka.BrokerID) Client
 	Clock   clock.Clock
 	Log     *slog.Logger
+	// Memory is the container's memory limit in bytes, or 0 if there is none.
+	Memory int64
 	// Flusher makes durable what was fetched; it is the data directory.
 	Flusher Flusher
 	// DiskFull, when set, reports whether the data directory is below its reserve. Every fetch tells its leader.

@@ -14,7 +14,7 @@ func New(o Options) *Fetcher {
 	if o.Wait <= 0 {
 		o.Wait = waitDefault
 	}
-	f := &Fetcher{o: o, budget: budget{total: budgetDefault}, hands: 1}
+	f := &Fetcher{o: o, budget: budget{total: budgetIn(o.Memory)}, hands: 1}
 	if f.driver = o.Driver; f.driver == nil {
 		f.driver, f.hands = &goroutines{o: &f.o, group: &f.group}, workerCount()
 	}

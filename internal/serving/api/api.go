@@ -372,7 +372,7 @@ func New(o Options) *API {
 	slots := func() int { return o.Broker.Settings().FetchSessions }
 	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
 		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
-		listings: newSharedListings(o.Clock, sharedBytesMax), logins: loginsvc.New(o.Login, o.Clock, o.Quorum.Image)}
+		listings: newSharedListings(o.Clock, sharedBytesIn(o.Memory)), logins: loginsvc.New(o.Login, o.Clock, o.Quorum.Image)}
 	a.meter = quotasvc.Meter{Accounts: usage.NewTracker(), Clock: o.Clock, ThrottleTimes: &a.stats.Waits, OnThrottle: a.noteThrottling}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {

@@ -33,6 +33,14 @@ const (
 	sharedWaitMax = 30 * time.Second
 )
 
+// sharedBytesIn returns sharedBytesMax, or an eighth of a container's memory if that is less. 0 means no container.
+func sharedBytesIn(memory int64) int {
+	if memory <= 0 {
+		return sharedBytesMax
+	}
+	return int(min(sharedBytesMax, memory/8))
+}
+
 // sharedListings caches the large encoded topic lists that are being sent, or were sent recently.
 type sharedListings struct {
 	clock      clock.Clock
