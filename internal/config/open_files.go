@@ -9,6 +9,9 @@ const (
 	keptFilesMax = 10_000
 )
 
+// adminConnectionsMin is the least limit of the admin port. So many connections fit into keptFilesMin.
+const adminConnectionsMin = 32
+
 // LogsMax is how many partitions a broker keeps open whose process may have that many
 // files open. 0: without limit.
 func LogsMax(openFiles int) int {
@@ -31,7 +34,17 @@ func ConnectionsMax(openFiles, logs int) int {
 	if openFiles <= 0 {
 		return 0
 	}
-	return max(openFiles-logs-keptFilesMin/2, keptFilesMin/4)
+	admin := AdminConnectionsMax(openFiles) - adminConnectionsMin
+	return max(openFiles-logs-admin-keptFilesMin/2, keptFilesMin/4)
+}
+
+// AdminConnectionsMax is how many connections the admin port keeps open. openFiles is 0 without a limit.
+func AdminConnectionsMax(openFiles int) int {
+	const most = 1024
+	if openFiles <= 0 {
+		return most
+	}
+	return min(max(openFiles/64, adminConnectionsMin), most)
 }
 
 // RaiseOpenFiles is what somebody does who needs more than a process may have open.

@@ -8,7 +8,9 @@ import (
 	"syscall"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
@@ -35,6 +37,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 	o := n.reportOptions()
 	o.Profiles, o.Gate, o.Operator = admin.Profiles(n.o.Config.AdminProfiles), n.admit, n.operator
 	o.Console, o.Log = newConsole(n), n.o.Log
+	o.ConnectionsMax = config.AdminConnectionsMax(vfs.OpenFiles(n.o.Env.FS))
 	n.admin = admin.New(o)
 	n.adminOpen.Store(true)
 	n.admin.Serve(l)

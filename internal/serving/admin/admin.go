@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/config"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/report"
 )
@@ -84,6 +85,8 @@ type Options struct {
 	Operator func(listener string, at auth.Connection) *auth.OperatorServer
 	Console  Console // nil: there is none
 	Log      *slog.Logger
+	// ConnectionsMax is how many connections to this port may be open. 0: as without a limit of open files.
+	ConnectionsMax int
 }
 
 // New makes a server.
@@ -91,6 +94,7 @@ func New(o Options) *Server {
 	s := &Server{log: o.Log, profiles: o.Profiles, console: o.Console, done: make(chan struct{})}
 	s.http = &http.Server{
 		Handler:           withAuth(o.Gate, o.Operator, s.routes(o)),
+		ConnState:         newConnectionLimit(cmp.Or(o.ConnectionsMax, config.AdminConnectionsMax(0))).track,
 		ConnContext:       withOperatorAuth,
 		ReadHeaderTimeout: headerTimeout,
 		IdleTimeout:       idleTimeout,

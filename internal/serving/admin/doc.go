@@ -47,6 +47,7 @@
 //	selection.go reports on some topics, or some partitions of one
 //	unsettled.go reports for the health of a large cluster
 //	access.go   what access rules would refuse
+//	connection_limit.go  which connection of the admin port makes room for a new one
 //	connections.go  the open connections by client, user and address
 //	weak_acks.go who writes with less than acks=all
 //	reassignments.go  the routes that the active controller answers, and its metrics of moves

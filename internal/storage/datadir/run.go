@@ -76,21 +76,34 @@ const slowRound = 50 * time.Millisecond
 // shortMost is how many entries a short round has besides its records, which are small.
 const shortMost = 64
 
+// checkpointRetryMax is the longest pause between checkpoints that keep failing.
+const checkpointRetryMax = 2 * time.Second
+
 // runCheckpoint is the goroutine that gives journal space back.
 func (d *Dir) runCheckpoint() {
 	t := d.o.Env.Clock.NewTimer(checkpointEvery)
 	defer t.Stop()
 	erase := d.o.Env.Clock.NewTimer(eraseAfter)
 	defer erase.Stop()
+	// pause is the time until a failed checkpoint is repeated, or 0 if the last one succeeded.
+	var pause time.Duration
+	failed := func() {
+		pause = min(max(2*pause, checkpointRetry), checkpointRetryMax)
+		t.Reset(pause)
+	}
 	for {
+		wanted, rolled := d.wanted, d.rolled.many
+		if pause > 0 { // Every write may ask again. The repeated checkpoint covers all logs.
+			wanted, rolled = nil, nil
+		}
 		all := false
 		select {
 		case <-d.ctx.Done():
 			return
-		case <-d.wanted:
-		case <-d.rolled.many:
+		case <-wanted:
+		case <-rolled:
 			if !d.rolled.seal(d) {
-				t.Reset(checkpointRetry)
+				failed()
 			}
 			continue
 		case done := <-d.asks:
@@ -106,14 +119,15 @@ func (d *Dir) runCheckpoint() {
 			all = true
 			d.forLogs.Cache.Age()
 		}
-		next := checkpointEvery
-		if !d.upkeep(all) {
-			next = checkpointRetry
-		} else if all && d.Err() == nil {
-			d.exportPoints()
-		}
-		if all || next == checkpointRetry {
-			t.Reset(next)
+		switch {
+		case !d.upkeep(all):
+			failed()
+		case all:
+			if d.Err() == nil {
+				d.exportPoints()
+			}
+			pause = 0
+			t.Reset(checkpointEvery)
 		}
 	}
 }
