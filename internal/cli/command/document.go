@@ -9,11 +9,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/platform/units"
 )
 
 // Shape is the kind of value that a Node holds: none, a scalar, a list or a map.
@@ -43,18 +43,16 @@ type Node struct {
 // billion values, or to a list that contains itself.
 const (
 	documentBytesMax = 64 << 20
+	valuesMax        = 1_000_000 // The parser needs about 300 bytes for each.
 	aliasedMax       = 1 << 20
 	depthMax         = 100
 )
 
 // ReadDocuments reads and parses the YAML or JSON documents of a file. The name "-" means stdin.
 func (s Streams) ReadDocuments(name string) ([]*Node, error) {
-	data, err := s.ReadText(name, documentBytesMax+1)
+	data, err := s.ReadText(name, documentBytesMax)
 	if err != nil {
 		return nil, fmt.Errorf("-f: %w", err)
-	}
-	if len(data) > documentBytesMax {
-		return nil, fmt.Errorf("-f %s: longer than %s", name, units.Size(documentBytesMax))
 	}
 	return ParseDocuments(name, data)
 }
@@ -62,7 +60,11 @@ func (s Streams) ReadDocuments(name string) ([]*Node, error) {
 // ParseDocuments parses YAML or JSON documents. It skips empty documents, and returns the items of a Kubernetes
 // List, as kubectl prints it, as separate documents.
 func ParseDocuments(file string, data []byte) (all []*Node, err error) {
-	b := nodeBuilder{file: file, left: len(data) + aliasedMax}
+	values := countValues(data)
+	if values > valuesMax {
+		return nil, failure.Usagef("-f %s: it has about %d keys and values, and may have %d: split the file", file, values, valuesMax)
+	}
+	b := nodeBuilder{file: file, left: values + aliasedMax}
 	for dec := yaml.NewDecoder(bytes.NewReader(asYAML(data))); ; {
 		var document yaml.Node
 		if err := dec.Decode(&document); errors.Is(err, io.EOF) {
@@ -80,6 +82,24 @@ func ParseDocuments(file string, data []byte) (all []*Node, err error) {
 			all = append(all, n)
 		}
 	}
+}
+
+// countValues estimates the keys and values in YAML or JSON text without parsing it. Apart from the first, each
+// follows one of the counted marks or is the key before a colon. Marks in comments and quoted text count too.
+func countValues(data []byte) (n int) {
+	for i, c := range data {
+		switch c {
+		case ':':
+			n += 2
+		case ',', '[', '{':
+			n++
+		case '-', '?':
+			if i+1 == len(data) || data[i+1] <= ' ' || data[i+1] >= utf8.RuneSelf { // YAML has line breaks beyond ASCII.
+				n++
+			}
+		}
+	}
+	return n
 }
 
 // jsonEscapes matches a surrogate pair or any other JSON escape. Matching every escape ensures that the second

@@ -13,7 +13,7 @@ import (
 
 // ReadProperties reads and parses a broker's properties file. The Origin of each setting is "FILE:LINE".
 func ReadProperties(s Streams, name string) ([]config.Setting, error) {
-	data, err := s.ReadInput(name, config.PropertiesMax+1)
+	data, err := s.readStart(name, config.PropertiesMax+1)
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration: %w", err)
 	}
@@ -34,8 +34,16 @@ func ReadProperties(s Streams, name string) ([]config.Setting, error) {
 	return settings, nil
 }
 
-// ReadInput reads at most `most` bytes of a file. The name "-" means stdin.
+// ReadInput reads a whole file, and fails if it has more than `most` bytes. The name "-" means stdin.
 func (s Streams) ReadInput(name string, most int64) ([]byte, error) {
+	data, err := s.readStart(name, most+1)
+	if int64(len(data)) > most {
+		return nil, fmt.Errorf("%s has more than %d bytes", name, most)
+	}
+	return data, err
+}
+
+func (s Streams) readStart(name string, most int64) ([]byte, error) {
 	if name == "-" {
 		return io.ReadAll(io.LimitReader(s.In, most))
 	}

@@ -120,9 +120,6 @@ func (a *app) compileProto(o decodeOptions) (*protobuf.File, error) {
 
 func (a *app) readProto(name string) (string, error) {
 	const most = 4 << 20
-	text, err := a.Streams.ReadInput(name, most+1)
-	if len(text) > most {
-		return "", fmt.Errorf("%s has more than %d bytes", name, most)
-	}
+	text, err := a.Streams.ReadInput(name, most)
 	return string(text), err
 }

@@ -203,7 +203,7 @@ func producerOptions(c ops.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
 	}
 	opts := append(c.Options(), kgo.RequiredAcks(acks), kgo.ProducerBatchCompression(codec), kgo.ProducerLinger(c.Linger),
 		kgo.RequestRetries(math.MaxInt32), kgo.RetryTimeout(0), kgo.RecordRetries(math.MaxInt64), kgo.UnknownTopicRetries(-1), kgo.AlwaysRetryEOF(),
-		kgo.ConsiderMissingTopicDeletedAfter(math.MaxInt64), kgo.DefaultProduceTopic(in.Topic),
+		kgo.ConsiderMissingTopicDeletedAfter(math.MaxInt64), kgo.DefaultProduceTopic(in.Topic), kgo.MaxBufferedBytes(bufferedBytesMax),
 		kgo.RetryBackoffFn(func(tries int) time.Duration { return min(time.Second, 50*time.Millisecond<<min(tries, 5)) }))
 	if acks != kgo.AllISRAcks() {
 		opts = append(opts, kgo.DisableIdempotentWrite())
@@ -218,13 +218,17 @@ func producerOptions(c ops.ClientConfig, in inputOptions) ([]kgo.Opt, error) {
 // max.message.bytes.
 const batchBytes = 1_000_012
 
+// bufferedBytesMax limits the records that wait for their acknowledgement. Reading pauses at that size. It is also
+// the size of the largest batch.
+const bufferedBytesMax = 64 << 20
+
 // fit makes batches as large as the topic takes them: small records must not be refused
 // because many of them go together, nor a large one because most topics do not take it.
 // A cluster that does not tell gets batches as always. The client counts before it
 // compresses and the topic after: with compression no batch is made smaller than always,
 // or a record would be refused here that the topic takes.
 func (p *producing) fit(ctx context.Context, adm *kadm.Client) {
-	smallest, largest := int64(512), int64(64<<20) // that the client makes, and that is sensible
+	smallest, largest := int64(512), int64(bufferedBytesMax) // that the client makes, and that is sensible
 	if codec, err := connect.ParseCodec(p.client.Compression); err != nil || codec != kgo.NoCompression() {
 		smallest = batchBytes
 	}

@@ -2,12 +2,19 @@ package records
 
 import (
 	"bytes"
+	"encoding/csv"
 	"errors"
 	"io"
 	"unicode/utf8"
 )
 
 var errOpenQuote = errors.New(`a value starts with " and never ends`)
+
+// isQuoteError reports whether a quoted value ends in the wrong place or not at all. The fault may then lie many lines
+// before the one that was read last.
+func isQuoteError(err error) bool {
+	return errors.Is(err, errOpenQuote) || errors.Is(err, csv.ErrQuote)
+}
 
 // csvLines feeds a csv.Reader one line at a time, so that each row is produced as soon as it is complete.
 type csvLines struct {
@@ -17,6 +24,10 @@ type csvLines struct {
 	ended bool
 	// row is the size in bytes of the current row so far. The caller resets it after each row.
 	row int
+	// rowLine is the number of the line in which the latest row begins.
+	rowLine int
+	// cutRow is true if reading has failed after the first line of a row.
+	cutRow bool
 	// empty counts the empty rows, and firstEmpty is the line number of the first.
 	empty, firstEmpty int
 }
@@ -27,16 +38,17 @@ func (l *csvLines) readLine() error {
 	for {
 		line, err := l.lines.next()
 		if err != nil {
-			l.ended = true
+			l.ended, l.cutRow = true, l.row > 0
 			return err
 		}
 		l.count++
 		switch {
 		case !utf8.Valid(line):
 			return errNotUTF8
-		case l.row > lineMax:
-			return errOpenQuote
 		case l.row > 0 || len(bytes.TrimSpace(line)) > 0:
+			if l.row == 0 {
+				l.rowLine = l.count
+			}
 			l.rest = append(l.rest, line...)
 			l.row += len(line)
 			return nil

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/produce"
 	"holdfast/internal/ops/recordjson"
+	"holdfast/internal/platform/units"
 )
 
 // inputOptions say how bytes become records. They are kept with an unacked file,
@@ -167,6 +168,9 @@ type source struct {
 	// partition is the value of -p if the format also has %p, and otherwise negative.
 	partition int32
 
+	// recordMax is the most input that one record may take, and recordBytes what the current one has taken.
+	recordMax, recordBytes int
+
 	// earlier is what an earlier run kept, and comes first; nil once it is read.
 	earlier io.Reader
 
@@ -184,7 +188,8 @@ func newSource(in io.Reader, o inputOptions, keep *ledger, say func(format strin
 	if err := o.check(keep != nil); err != nil {
 		return nil, err
 	}
-	s := &source{in: in, keep: keep, byLine: o.lines(), lines: o.linesPerRecord(), lastByte: '\n', buf: make([]byte, command.ChunkBytes)}
+	s := &source{in: in, keep: keep, byLine: o.lines(), lines: o.linesPerRecord(), lastByte: '\n', buf: make([]byte, command.ChunkBytes),
+		recordMax: recordInputMin}
 	s.oneByte = !s.byLine && keep != nil
 	s.deletesKeys = o.Tombstone && o.Format == `%k\n` && o.Key == "" && !o.CSV
 	s.mayEndBlank = s.lines > 0 || strings.HasSuffix(o.Format, `{json}\n`)
@@ -217,7 +222,11 @@ func (s *source) next() (input, error) {
 	before := s.newlines
 	var err error
 	for s.hasText = false; ; s.blanks++ {
+		s.recordBytes = 0
 		in.record, err = s.parser.ReadRecord()
+		if s.recordBytes > s.recordMax { // Whatever the parser has made of the start of a record must not be sent.
+			return in, s.tooLong(in.where)
+		}
 		if err != nil || !s.skips(in.record) {
 			break
 		}
@@ -229,6 +238,9 @@ func (s *source) next() (input, error) {
 	in.end = s.handed
 	if _, plain := s.parser.(*kgo.RecordReader); !plain {
 		in.where = fmt.Sprintf("line %d", s.newlines) // blank lines, and the names of columns, are no records
+	}
+	if csv, ok := s.parser.(*csvParser); ok && isQuoteError(err) {
+		in.where = fmt.Sprintf("line %d", csv.in.rowLine)
 	}
 	if err == nil {
 		if s.lines > 0 && s.newlines-before > s.lines {
@@ -266,6 +278,33 @@ func (s *source) next() (input, error) {
 	return in, fmt.Errorf("input %s: %w; nothing after it was sent", in.where, err)
 }
 
+// A record's input may be several times its size, because JSON writes a byte with up to six characters. Within
+// recordInputMin, a record that is too large for its topic is refused alone, and the input goes on.
+const (
+	recordInputMin    = 32 << 20
+	recordInputMax    = 256 << 20
+	recordInputFactor = 6
+)
+
+var errRecordTooLong = errors.New("the record is too long")
+
+// fitTo raises the limit on a record's input for a topic that takes batches of so many bytes.
+func (s *source) fitTo(batchBytes int) {
+	s.recordMax = min(max(recordInputFactor*batchBytes, recordInputMin), recordInputMax)
+}
+
+// tooLong returns the error for a record that begins at `where` and exceeds recordMax.
+func (s *source) tooLong(where string) error {
+	what := "the record does not end"
+	if _, plain := s.parser.(*kgo.RecordReader); !plain {
+		where = fmt.Sprintf("line %d", s.newlines+1)
+	}
+	if csv, ok := s.parser.(*csvParser); ok && csv.in.cutRow {
+		where, what = fmt.Sprintf("line %d", csv.in.rowLine), `a value starts with " and does not end`
+	}
+	return fmt.Errorf("input %s: %s within %s; nothing from there on was sent", where, what, units.Size(int64(s.recordMax)))
+}
+
 // skips reports whether the record that was just read is a blank line to leave out.
 func (s *source) skips(r *kgo.Record) bool {
 	return s.skipsBlank && !s.hasText || s.deletesKeys && len(r.Key) == 0
@@ -280,6 +319,9 @@ func (s *source) where() string {
 
 // Read hands bytes to the parser.
 func (s *source) Read(p []byte) (int, error) {
+	if s.recordBytes > s.recordMax {
+		return 0, errRecordTooLong
+	}
 	if len(s.chunk) == 0 {
 		if err := s.fill(); err != nil {
 			return 0, err
@@ -304,6 +346,7 @@ func (s *source) Read(p []byte) (int, error) {
 	copy(p, s.chunk[:n])
 	s.newlines += int64(bytes.Count(s.chunk[:n], []byte{'\n'}))
 	s.handed += int64(n)
+	s.recordBytes += n
 	s.hasText = s.hasText || len(bytes.TrimSpace(s.chunk[:n])) > 0
 	s.lastByte = s.chunk[n-1]
 	s.chunk = s.chunk[n:]

@@ -17,7 +17,6 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/recordjson"
-	"holdfast/internal/platform/units"
 )
 
 // recordParser makes records of an input.
@@ -25,7 +24,7 @@ type recordParser interface {
 	ReadRecord() (*kgo.Record, error)
 }
 
-// lineReader reads lines from a source that hands out no more than one at a time.
+// lineReader reads lines from a source that hands out no more than one at a time, and limits their length.
 type lineReader struct {
 	in  io.Reader
 	buf []byte
@@ -33,13 +32,10 @@ type lineReader struct {
 
 func newLineReader(in io.Reader) lineReader { return lineReader{in, make([]byte, 64<<10)} }
 
-// lineMax bounds a line that never ends.
-const lineMax = 256 << 20
-
 // next is the next line with its end. io.EOF is returned alone.
 func (l lineReader) next() ([]byte, error) {
 	var line []byte
-	for len(line) < lineMax {
+	for {
 		n, err := l.in.Read(l.buf)
 		if line = append(line, l.buf[:n]...); bytes.HasSuffix(line, []byte("\n")) {
 			return line, nil
@@ -51,7 +47,6 @@ func (l lineReader) next() ([]byte, error) {
 			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("a line is longer than %s", units.Size(lineMax))
 }
 
 // jsonlParser reads what consume -f jsonl writes: one record a line. Key, value, headers and

@@ -174,6 +174,7 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 // runs in its own goroutine, because reading cannot be interrupted.
 func (p *producing) send(ctx context.Context) {
 	<-p.begunReading
+	p.source.fitTo(int(p.batchMax.Load()))
 	// A blank line is not JSON. With -Z it is a tombstone, unless the lines hold only keys.
 	isTombstone := p.o.input.Tombstone && strings.Contains(p.o.input.Format, "%v")
 	p.source.skipsBlank = p.encoder != nil && p.encoder.value.Default != nil && p.source.lines == 1 && !isTombstone
