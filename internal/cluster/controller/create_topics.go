@@ -52,6 +52,26 @@ type naming struct {
 	// old id of the topic that is being restored.
 	ids      map[string]kafka.TopicID
 	restored kafka.TopicID
+
+	lastSettings checkedSettings
+}
+
+// checkedSettings holds the last settings of a new topic that were valid. Resolving settings is most of the work for a
+// topic, the topics of one command mostly have the same, and the controller answers no heartbeat while it decides.
+type checkedSettings struct {
+	isSet     bool
+	overrides map[string]string
+	settings  config.Topic
+}
+
+// check is checkTopicSettings for a new topic.
+func (c *checkedSettings) check(d *decision, overrides map[string]string) (config.Topic, *Error) {
+	if c.isSet && maps.Equal(c.overrides, overrides) {
+		return c.settings, nil
+	}
+	settings, err := d.checkTopicSettings(nil, overrides)
+	*c = checkedSettings{isSet: err == nil, overrides: maps.Clone(overrides), settings: settings}
+	return settings, err
 }
 
 func newNaming(d *decision) *naming {
@@ -106,7 +126,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	d.pinDurability(t.Name, overrides)
 	tiering := tieringChange{name: t.Name, after: overrides, isCopy: !n.needsFloor}
 	tiering.pin(d)
-	settings, err := d.checkTopicSettings(nil, overrides)
+	settings, err := n.lastSettings.check(d, overrides)
 	if err != nil {
 		return err
 	}
