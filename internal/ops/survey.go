@@ -106,10 +106,12 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		}
 		if b.Host != "" {
 			x.Address = Address(b.Host, b.Port)
-			x.Listens = a.listens(x.Address)
 		}
 		s.Brokers = append(s.Brokers, x)
 	}
+	fanout.Each(len(s.Brokers), len(s.Brokers), func(i int) { // In a silent zone, each broker takes the whole DialTimeout.
+		s.Brokers[i].Listens = s.Brokers[i].Address != "" && a.listens(s.Brokers[i].Address)
+	})
 	for _, b := range m.Brokers {
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
 			continue // The broker was fenced after the metadata was read.

@@ -76,6 +76,7 @@ func parseVoters(text string) (ids []int32, err error) {
 var errNoLeadingController = failure.WithFix(
 	errors.New("cannot list the controllers: the broker reaches none that leads, and one leads only while most voters run"),
 	"Start the brokers that are down; `holdfast cluster health` names them. An election takes a few seconds.\n"+
+		"If this broker is only cut off from the others, ask another one with -b.\n"+
 		"If most of their disks are gone for good, see `holdfast cluster recover --help`.")
 
 func (a *app) listControllers(ctx context.Context, _ *kadm.Client) error {

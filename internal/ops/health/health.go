@@ -59,8 +59,10 @@ func Check(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 
 // CheckBySize is like Check, for a caller that already knows whether the cluster is large.
 func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
+	began := a.Clock.Now()
 	h, err := CheckOnce(ctx, a, adm, large)
-	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); try++ {
+	hasTime := func() bool { return a.Clock.Since(began) < ops.RequestTimeout/3 } // Silent brokers make each check slow.
+	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && hasTime() && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); try++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
 		h, err = CheckOnce(ctx, a, adm, large)

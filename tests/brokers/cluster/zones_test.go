@@ -199,6 +199,21 @@ func TestZones_ATopicOfTheFirstSecondIsLedByEveryFounder(t *testing.T) {
 	})
 }
 
+// Each connection to a silent broker takes the whole dial timeout, and partitions that refuse writes make health look again.
+func TestZones_HealthAnswersWhileAZoneIsSilent(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		z := startZones(t, "aaabbbccc")
+		z.CreateOn(z.client, "placed", 1, "2", 1, 4, 5)
+		<-time.After(10 * time.Second)
+		for _, b := range z.Brokers[3:6] {
+			b.PowerCut(1)
+			z.World.Network.PowerOff(b.Host)
+		}
+		<-time.After(10 * time.Second)
+		(&mesh{Cluster: z.Cluster}).wantHealth(z.Brokers[0], "rack b is down", "topic placed")
+	})
+}
+
 func TestZones_HealthWarnsUntilTheLayoutIsMended(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		z := startZones(t, "aabc-", "balance.continuous.window.ms", "120000")
