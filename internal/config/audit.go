@@ -8,9 +8,10 @@ type Audit struct {
 
 // auditTable defines the settings of the audit log.
 var auditTable = []Key{
-	{Name: "audit.log.file", Type: String, Derived: "audit.log in the data directory", Importance: Medium,
+	{Name: "audit.log.file", Type: String, Derived: "audit.log in the data directory", Importance: Medium, Travel: local,
 		Doc: "The file of the audit log: a line of JSON for each refused access, failed login and change, unless security.mode is off."},
 	{Name: "audit.log.bytes", Type: Long, Default: "104857600", Rule: Rule{Text: "0, or at least 1048576", Check: auditBytes},
+		Travel:     local,
 		Importance: Medium,
 		Doc:        "The maximum size of the audit log with its older parts, which end in .1 (the newest) to .9. 0 disables it."},
 }

@@ -21,7 +21,6 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"delegation.token.expiry.time.ms", Long, "86400000", "expiry time ms of delegation tokens", noTokens},
 	{"delegation.token.max.lifetime.ms", Long, "604800000", "max lifetime ms of delegation tokens", noTokens},
 	{"delegation.token.secret.key", Password, "", "secret key of delegation tokens", noTokens},
-	{"errors.deadletterqueue.auto.create.topics.enable", Bool, "false", "whether dead letter topics are created on demand", madeByHand},
 	{"follower.fetch.last.tiered.offset.enable", Bool, "false", "whether a new follower starts at the end of remote storage", notTiered},
 	{"group.consumer.assignment.interval.ms", Int, "1000", "assignment interval ms of groups of the consumer protocol", noTuning},
 	{"group.consumer.max.assignment.interval.ms", Int, "15000", "max assignment interval ms of groups of the consumer protocol", noTuning},
@@ -131,7 +130,6 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"socket.connection.setup.timeout.ms", Long, "10000", "connection setup timeout ms of connections between brokers", notReplicated},
 	{"transaction.remove.expired.transaction.cleanup.interval.ms", Int, "3600000", "how often idle transactional ids go", noTuning},
 	{"transaction.state.log.load.buffer.size", Int, "5242880", "state log load buffer size of transactions", noTuning},
-	{"transaction.two.phase.commit.enable", Bool, "false", "two phase commit enable of transactions", "two-phase commit is not supported"},
 })
 
 // changeableInKafka are settings without effect here that Kafka lets tools change
@@ -155,12 +153,11 @@ var changeableInKafka = map[string]bool{
 	"background.threads":                             true,
 	"max.connection.creation.rate":                   true,
 
-	"errors.deadletterqueue.auto.create.topics.enable": true,
-	"log.remote.copy.lag.bytes":                        true,
-	"log.remote.copy.lag.ms":                           true,
-	"max.decompressed.message.bytes":                   true,
-	"num.recovery.threads.per.data.dir":                true,
-	"remote.log.index.file.cache.total.size.bytes":     true,
+	"log.remote.copy.lag.bytes":                    true,
+	"log.remote.copy.lag.ms":                       true,
+	"max.decompressed.message.bytes":               true,
+	"num.recovery.threads.per.data.dir":            true,
+	"remote.log.index.file.cache.total.size.bytes": true,
 }
 
 // unlistedInKafka are the ignored settings that Kafka 4.4 describes only where they are set. Tools guess a broker's
@@ -176,4 +173,14 @@ var unlistedInKafka = map[string]bool{
 	"producer.id.expiration.check.interval.ms": true,
 	"reserved.broker.max.id":                   true,
 	"unclean.leader.election.interval.ms":      true,
+}
+
+// brokerMissingTable has the settings of Kafka's features that are missing here, and that clients may depend on.
+var brokerMissingTable = []Key{
+	{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Bool, Default: "false", Ignored: madeByHand,
+		Dynamic: true, Travel: compared.affecting("dead letter topics that do not exist"),
+		Doc: "In Kafka: whether dead letter topics are created on demand."},
+	{Name: "transaction.two.phase.commit.enable", Type: Bool, Default: "false", Ignored: "two-phase commit is not supported",
+		Travel: compared.affecting("producers that use two-phase commit"),
+		Doc:    "In Kafka: two phase commit enable of transactions."},
 }

@@ -4,48 +4,48 @@ import "holdfast/internal/protocol/kafka"
 
 // brokerLoginTable defines the SASL authentication settings. Each setting can be overridden per listener.
 var brokerLoginTable = perListener([]Key{
-	{Name: "sasl.enabled.mechanisms", Type: List, Default: kafka.ScramSHA512 + "," + kafka.ScramSHA256, Importance: High,
+	{Name: "sasl.enabled.mechanisms", Type: List, Default: kafka.ScramSHA512 + "," + kafka.ScramSHA256, Importance: High, Travel: local,
 		Doc: "How clients may log in on SASL_PLAINTEXT and SASL_SSL listeners: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN, OAUTHBEARER, " +
 			"GSSAPI (Kerberos)."},
-	{Name: "sasl.jaas.config", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+	{Name: "sasl.jaas.config", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium, Travel: local,
 		Doc: "Users and passwords of PLAIN, as Kafka's PlainLoginModule has them, in listener.name.NAME.plain.sasl.jaas.config. Users " +
 			"of the cluster can log in with PLAIN as well. In the line of OAUTHBEARER, the options ssl.truststore.* name the " +
 			"authorities of the identity provider. In that of GSSAPI, keyTab and principal name the broker's Kerberos keys."},
-	{Name: kerberosServiceKey, Type: String, NoDefault: true, Importance: Medium,
+	{Name: kerberosServiceKey, Type: String, NoDefault: true, Importance: Medium, Travel: local,
 		Doc: "The service for which GSSAPI accepts tickets, such as kafka. By default it is the first part of the broker's principal."},
-	{Name: KerberosRulesKey, Type: List, Default: "DEFAULT", Importance: Medium,
+	{Name: KerberosRulesKey, Type: List, Default: "DEFAULT", Importance: Medium, Travel: local,
 		Doc: "The rules that map a Kerberos principal to a user name. The first one that applies wins. DEFAULT takes the first part " +
 			"of a principal of the default realm."},
-	{Name: plainWithoutTLSKey, Type: Bool, Default: "false", Importance: Medium,
+	{Name: plainWithoutTLSKey, Type: Bool, Default: "false", Importance: Medium, Travel: local,
 		Doc: "Allows PLAIN on SASL_PLAINTEXT listeners. Everybody who can read the network traffic then learns the passwords. " +
 			"If it is not set, a listener allows PLAIN where a KAFKA_ variable asks for that mechanism."},
-	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium,
+	{Name: "sasl.server.max.receive.size", Type: Int, Default: "65536", Most: loginMessageMax, Importance: Medium, Travel: local,
 		Doc: "The largest message before a client has logged in, from 4 KiB to 512 KiB. While it is not set, a listener with " +
 			"OAUTHBEARER or GSSAPI takes 512 KiB."},
-	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low,
+	{Name: "sasl.server.callback.handler.class", Type: Class, NoDefault: true, Importance: Low, Travel: local,
 		Doc: "Kafka's class that checks passwords or tokens. Only Kafka's own class for the mechanism is accepted."},
-	{Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium,
+	{Name: "connections.max.reauth.ms", Type: Long, Default: "0", Importance: Medium, Travel: compared.affecting("long SASL sessions"),
 		Doc: "How long a login is valid. Clients that know of it log in again on the same connection before it ends; others are " +
 			"disconnected. 0 means as long as the connection."},
-	{Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Most: failureDelayMax, Importance: Low,
+	{Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", Most: failureDelayMax, Importance: Low, Travel: local,
 		Doc: "How long the answer to a failed login is held back."},
-	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true, Importance: Medium,
+	{Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String, NoDefault: true, Importance: Medium, Travel: local,
 		Doc: "Where the keys are that sign the tokens of OAUTHBEARER: an https or file URL of a JSON Web Key Set."},
-	{Name: "sasl.oauthbearer.expected.audience", Type: List, Importance: Medium,
+	{Name: "sasl.oauthbearer.expected.audience", Type: List, Importance: Medium, Travel: local,
 		Doc: "The accepted audiences. A token must have one of them in aud or, if it has no aud, as its client_id. OAUTHBEARER needs it."},
-	{Name: "sasl.oauthbearer.expected.issuer", Type: String, NoDefault: true, Importance: Medium,
+	{Name: "sasl.oauthbearer.expected.issuer", Type: String, NoDefault: true, Importance: Medium, Travel: local,
 		Doc: "The issuer (iss) that a token must have. OAUTHBEARER needs it."},
-	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Importance: Low,
+	{Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub", Importance: Low, Travel: local,
 		Doc: "The claim of a token that has the name of the user."},
-	{Name: GroupsClaimKey, Type: String, NoDefault: true, Importance: Medium,
+	{Name: GroupsClaimKey, Type: String, NoDefault: true, Importance: Medium, Travel: local,
 		Doc: "The claim of a token that lists the user's groups, for ACLs such as Group:payments. Dots lead into nested objects, " +
 			"as in realm_access.roles. If this is not set, or a token has no complete list, every DENY for a group applies to the user."},
-	{Name: GroupsOptionalKey, Type: Bool, Default: "false", Importance: Medium,
+	{Name: GroupsOptionalKey, Type: Bool, Default: "false", Importance: Medium, Travel: local,
 		Doc: "Whether a token without the groups claim means that the user is in no group, as with Keycloak. Every DENY for a group " +
 			"still applies to a token that says that its list is incomplete."},
-	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Most: tokenSkewMax, Importance: Low,
+	{Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", Most: tokenSkewMax, Importance: Low, Travel: local,
 		Doc: "How far the clocks of this broker and of the issuer may be apart."},
-	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low,
+	{Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", Importance: Low, Travel: local,
 		Doc: "How often the keys of OAUTHBEARER are read again, once a minute at most."},
 }, []ignoredKey{
 	{principalKey, Class, "", "the user of a connection", defaultClassOnly},

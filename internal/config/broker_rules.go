@@ -140,7 +140,7 @@ func brokerLogKeys(topics []Key) []Key {
 		for i, s := range t.Broker {
 			k := Key{Name: s.Name, Type: t.Type, Default: t.Default, Derived: t.Derived, NoDefault: t.NoDefault, Rule: t.Rule, Importance: t.Importance,
 				Dynamic: true, Ignored: t.Ignored, Deprecated: t.Deprecated, Doc: "The default of the topic setting " + t.Name + ". " + t.Doc}
-			k.Least, k.Most = t.Least, t.Most
+			k.Least, k.Most, k.Travel = t.Least, t.Most, t.Travel.ofDefault(i == 0)
 			if low, found := leastDefaults[t.Name]; found {
 				k.Rule, k.Least = Rule{}, &low
 			}

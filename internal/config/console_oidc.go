@@ -23,26 +23,26 @@ const (
 )
 
 var consoleOIDCTable = []Key{
-	{Name: OIDCClientIDKey, Type: String, Importance: Medium,
+	{Name: OIDCClientIDKey, Type: String, Importance: Medium, Travel: local,
 		Doc: "The console's client id at the OIDC provider. Setting it enables single sign-on. The provider is the " +
 			"sasl.oauthbearer.expected.issuer of a listener with OAUTHBEARER."},
-	{Name: OIDCSecretKey, Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+	{Name: OIDCSecretKey, Type: Password, NoDefault: true, Sensitive: true, Importance: Medium, Travel: local,
 		Doc: "The console's client secret at the OIDC provider. Without one, the console is a public client."},
-	{Name: OIDCSecretFileKey, Type: String, Importance: Medium,
+	{Name: OIDCSecretFileKey, Type: String, Importance: Medium, Travel: local,
 		Doc: "A file that holds the console's client secret. It is read for each request to the provider, so a new secret needs no " +
 			"restart."},
-	{Name: OIDCScopesKey, Type: List, Default: "openid,profile,email,offline_access", Importance: Low,
+	{Name: OIDCScopesKey, Type: List, Default: "openid,profile,email,offline_access", Importance: Low, Travel: local,
 		Doc: "The scopes that the console requests at a login, besides openid. Most providers issue a refresh token only for " +
 			"offline_access. While this is not set, the console leaves out the scopes that the provider does not offer."},
-	{Name: OIDCParametersKey, Type: List, Importance: Low,
+	{Name: OIDCParametersKey, Type: List, Importance: Low, Travel: local,
 		Doc: "More parameters for the console's authorization request, as NAME=VALUE separated by commas, such as audience=kafka."},
-	{Name: OIDCListenerKey, Type: String, Importance: Low,
+	{Name: OIDCListenerKey, Type: String, Importance: Low, Travel: local,
 		Doc: "The listener whose OAUTHBEARER settings check the tokens of console users. Empty selects the first listener " +
 			"with OAUTHBEARER."},
-	{Name: OIDCIDTokenKey, Type: Bool, Default: "false", Importance: Medium,
+	{Name: OIDCIDTokenKey, Type: Bool, Default: "false", Importance: Medium, Travel: local,
 		Doc: "Whether the console takes the user and the groups from the ID token of its own login, for providers whose access " +
 			"tokens brokers cannot verify. It does not change which tokens the listeners and the schema registry accept."},
-	{Name: OIDCClaimsKey, Type: List, Importance: Medium,
+	{Name: OIDCClaimsKey, Type: List, Importance: Medium, Travel: local,
 		Doc: "The claims that an ID token must have, as NAME=VALUE separated by commas, such as hd=example.com. Repeat a name to " +
 			"accept any of several values. It needs " + OIDCIDTokenKey + "."},
 }

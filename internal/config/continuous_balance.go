@@ -24,13 +24,14 @@ func (c ContinuousBalance) SmoothingPeriod() time.Duration {
 }
 
 var continuousBalanceTable = []Key{
-	{Name: ContinuousBalanceKey, Type: Bool, Default: "false", Importance: High, Dynamic: true,
+	{Name: ContinuousBalanceKey, Type: Bool, Default: "false", Importance: High, Dynamic: true, Travel: compared,
 		Doc: "Whether the controller balances the brokers by itself: it gives a new broker its share, relieves disks that fill up, and " +
 			"evens out lasting differences in traffic. The value on the controller applies."},
-	{Name: BalanceBudgetKey, Type: Long, Default: "1099511627776", Rule: atLeast(0), Importance: Medium, Dynamic: true,
+	{Name: BalanceBudgetKey, Type: Long, Default: "1099511627776", Rule: atLeast(0), Importance: Medium, Dynamic: true, Travel: compared,
 		Doc: "How many bytes of replicas continuous balancing may begin to copy in any 24 hours, in the whole cluster; 0: it only " +
 			"changes leaders and moves empty partitions. The value on the controller applies."},
 	{Name: BalanceWindowKey, Type: Long, Default: "86400000", Rule: between(12_000, 2_592_000_000), Importance: Low, Dynamic: true,
+		Travel: compared,
 		Doc: "How long continuous balancing observes the traffic. An imbalance must last three quarters of this time, and a new broker " +
 			"or controller waits a 48th of it. Traffic is smoothed over a twelfth of it, and over five minutes at most."},
 }

@@ -44,6 +44,7 @@
 //	group.go         the settings of single groups
 //	retention_groups.go  the groups that retention waits for
 //	schema_validation.go  the topic settings that demand registered schema ids
+//	travel.go        which settings backups and mirrors copy, compare or leave
 //	mirror.go        links, and what a mirror takes from its source
 //	archive.go       backups, and their stores
 //	tiering.go       the settings of tiered storage

@@ -20,13 +20,15 @@ const (
 const AcksPolicyKey = "acks.policy"
 
 var floorTable = []Key{
-	{Name: FloorReplicasKey, Type: Int, Default: "1", Rule: between(1, 100), Importance: High, Dynamic: true,
+	{Name: FloorReplicasKey, Type: Int, Default: "1", Rule: between(1, 100), Importance: High, Dynamic: true, Travel: compared,
 		Doc: "The lowest replication factor that a new topic or a reassignment may have; 1 refuses nothing. " + floorIsShared},
-	{Name: FloorMinISRKey, Type: Int, Default: "1", Rule: between(1, 100), Importance: High, Dynamic: true,
+	{Name: FloorMinISRKey, Type: Int, Default: "1", Rule: between(1, 100), Importance: High, Dynamic: true, Travel: compared,
 		Doc: "The lowest min.insync.replicas that a topic may get, whether set or derived; 1 refuses nothing. " + floorIsShared},
 	{Name: FloorDurabilityKey, Type: String, Default: "page-cache", Rule: oneOf("page-cache", "fsync"), Importance: High, Dynamic: true,
-		Doc: "The weakest durability that a topic may get; page-cache refuses nothing. " + floorIsShared},
+		Travel: compared,
+		Doc:    "The weakest durability that a topic may get; page-cache refuses nothing. " + floorIsShared},
 	{Name: FloorAcksKey, Type: String, Default: "allow", Rule: oneOf("allow", "upgrade", "reject"), Importance: High, Dynamic: true,
+		Travel: compared,
 		Doc: "The weakest acks.policy that a topic may get; allow refuses nothing, and upgrade refuses allow and warn. The cluster " +
 			"must also have a dynamic default of acks.policy. " + floorIsShared},
 }

@@ -16,10 +16,10 @@ const (
 )
 
 var groupIndex = newIndex([]Key{
-	{Name: GroupSessionKey, Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
+	{Name: GroupSessionKey, Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium, Dynamic: true, Travel: copied,
 		Broker: []Synonym{{Name: "group." + GroupSessionKey, Unit: 1}},
 		Doc:    "How long a member with group.protocol=consumer may be silent before its partitions go to others."},
-	{Name: GroupHeartbeatKey, Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
+	{Name: GroupHeartbeatKey, Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium, Dynamic: true, Travel: copied,
 		Broker: []Synonym{{Name: "group." + GroupHeartbeatKey, Unit: 1}},
 		Doc:    "How often a member with group.protocol=consumer sends a heartbeat."},
 	{Name: "consumer.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: ownAssignments,

@@ -52,6 +52,8 @@ type Key struct {
 	OnlyWhereSet bool
 	// Unlisted broker settings have an effect, but Kafka describes them only where somebody has set them.
 	Unlisted bool
+	// Travel says what backups and mirrors do with the setting.
+	Travel Travel
 	// Broker lists, for a topic setting, the broker settings that give its default,
 	// the strongest first.
 	Broker []Synonym
@@ -219,5 +221,5 @@ var (
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
 		brokerLaterTable, growthTable, continuousBalanceTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable,
 		shareBrokerTable, consoleOIDCTable, replicaFetchTable,
-		brokerIgnoredTable, brokerKafkaTable, floorTable)
+		brokerIgnoredTable, brokerKafkaTable, brokerMissingTable, floorTable)
 )

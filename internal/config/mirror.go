@@ -37,7 +37,7 @@ func CheckLinkName(name string) error {
 }
 
 var mirrorTable = []Key{
-	{Name: "mirror.window.max.ms", Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium,
+	{Name: "mirror.window.max.ms", Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium, Travel: local,
 		Doc: "Health fails while the replication lag (RPO) of a standby is longer than this."},
 }
 
@@ -95,42 +95,22 @@ func (b *Broker) fillLinks() (refused []*ValueError) {
 	return refused
 }
 
-// mirroredSettings lists the topic settings that a mirror copies from its source topic. Each value is the fallback
-// if the source reports no valid value, chosen to retain the most data. A nil value means that the cluster's
-// default is used, because the setting deletes nothing.
-var mirroredSettings = map[string]*string{
-	"cleanup.policy": new(""), "retention.ms": new("-1"), "retention.bytes": new("-1"),
-	"delete.retention.ms": new(maxLong), "min.compaction.lag.ms": new(maxLong), "max.compaction.lag.ms": new(maxLong),
-	"message.timestamp.before.max.ms": new(maxLong), "message.timestamp.after.max.ms": new(maxLong),
-	"min.cleanable.dirty.ratio": nil, "segment.bytes": nil, "segment.ms": nil, "max.message.bytes": nil,
-	"compression.type": nil, "message.timestamp.type": nil,
-}
-
-// MirroredKeys returns the keys of the topic settings that a mirror takes only from its source topic. If `standby`
-// is true, the keys include retention.groups and retention.groups.max.ms.
-func MirroredKeys(standby bool) []string {
-	keys := slices.Sorted(maps.Keys(mirroredSettings))
-	for _, k := range schemaValidationTable {
-		keys = append(keys, k.Name)
-	}
-	if standby {
-		keys = append(keys, GroupsKey, GroupsMaxKey)
-	}
-	return keys
-}
-
 // MirrorSettings returns the topic overrides for a mirror whose source topic has the effective settings `ofSource`.
 // Keys that are absent from the result must be left unset on the mirror.
 func MirrorSettings(ofSource map[string]string, standby bool) map[string]string {
 	settings := map[string]string{}
-	for _, key := range slices.DeleteFunc(MirroredKeys(standby), IsSchemaValidationKey) {
+	for _, key := range MirroredKeys(standby) {
+		if IsSchemaValidationKey(key) {
+			continue
+		}
+		row, _ := TopicKey(key)
 		value, stated := ofSource[key]
 		stated = stated && !OlderReleasesRefuse(key, value) // A mirror's settings are stored at every feature level.
 		switch {
 		case stated && ValidateTopic(map[string]string{key: value}) == nil && (value != "" || key == "cleanup.policy"):
 			settings[key] = value
-		case mirroredSettings[key] != nil:
-			settings[key] = *mirroredSettings[key]
+		case row.Travel.fallback != nil:
+			settings[key] = *row.Travel.fallback
 		}
 	}
 	if ValidateTopic(settings) != nil { // The only possible conflict is between the minimum and the maximum compaction lag.

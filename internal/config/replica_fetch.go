@@ -16,10 +16,10 @@ type ReplicaFetch struct {
 
 // Both settings accept every number, because earlier releases did. Tools are told Kafka's defaults.
 var replicaFetchTable = []Key{
-	{Name: replicaFetchersKey, Type: Int, Default: "1", Most: 16, Importance: Low, Dynamic: true,
+	{Name: replicaFetchersKey, Type: Int, Default: "1", Most: 16, Importance: Low, Dynamic: true, Travel: compared,
 		Doc: "How many fetch sessions a follower opens to each leader, up to 16. If unset or 0, the broker opens one for " +
 			"every two CPUs, up to 8, and the default is only what tools are told."},
-	{Name: replicaFetchBytesKey, Type: Int, Default: "1048576", Most: 32 << 20, Importance: Low,
+	{Name: replicaFetchBytesKey, Type: Int, Default: "1048576", Most: 32 << 20, Importance: Low, Travel: local,
 		Doc: "How much of one partition a follower fetches at once, from 64 KiB to 32 MiB; a larger batch still comes whole. If " +
 			"unset or 0, a busy partition gets up to 9 MiB, and the default is only what tools are told."},
 }

@@ -14,22 +14,22 @@ const (
 // schemaRegistryTable defines the settings of the schema registry that the console uses to decode records. The keys
 // are the same as in a client profile.
 var schemaRegistryTable = []Key{
-	{Name: registryURLKey, Type: String, Importance: Medium,
+	{Name: registryURLKey, Type: String, Importance: Medium, Travel: local,
 		Doc: "The schema registry through which the console decodes Avro and Protobuf, such as http://localhost:8081; " +
 			"or several addresses of one registry, separated by commas."},
-	{Name: registryLoginKey, Type: Password, NoDefault: true, Sensitive: true, Importance: Low,
+	{Name: registryLoginKey, Type: Password, NoDefault: true, Sensitive: true, Importance: Low, Travel: local,
 		Doc: "USER:PASSWORD for the schema registry."},
-	{Name: "schema.registry.bearer.auth.token", Type: Password, NoDefault: true, Sensitive: true, Importance: Low,
+	{Name: "schema.registry.bearer.auth.token", Type: Password, NoDefault: true, Sensitive: true, Importance: Low, Travel: local,
 		Doc: "A token for the schema registry, instead of a user and a password."},
-	{Name: "schema.registry.ssl.truststore.location", Type: String, NoDefault: true, Importance: Low,
+	{Name: "schema.registry.ssl.truststore.location", Type: String, NoDefault: true, Importance: Low, Travel: local,
 		Doc: "A PEM, PKCS12 or JKS file with the authorities that sign the schema registry's certificate, instead of the system's."},
-	{Name: "schema.registry.ssl.truststore.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low,
+	{Name: "schema.registry.ssl.truststore.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low, Travel: local,
 		Doc: "The password of the truststore for the schema registry."},
-	{Name: "schema.registry.ssl.keystore.location", Type: String, NoDefault: true, Importance: Low,
+	{Name: "schema.registry.ssl.keystore.location", Type: String, NoDefault: true, Importance: Low, Travel: local,
 		Doc: "A PEM, PKCS12 or JKS file with the key and the certificate that the console shows to the schema registry."},
-	{Name: "schema.registry.ssl.keystore.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low,
+	{Name: "schema.registry.ssl.keystore.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low, Travel: local,
 		Doc: "The password of the keystore for the schema registry."},
-	{Name: "schema.registry.ssl.key.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low,
+	{Name: "schema.registry.ssl.key.password", Type: Password, NoDefault: true, Sensitive: true, Importance: Low, Travel: local,
 		Doc: "The password of the key in that keystore, if it has one of its own."},
 }
 

@@ -45,7 +45,7 @@ func (k validationKeys) rows() []Key {
 }
 
 func (n vendorNames) rows(k Key) []Key {
-	k.Name, k.OnlyWhereSet = n.confluent, true
+	k.Name, k.OnlyWhereSet, k.Travel = n.confluent, true, copied
 	synonym := k
 	synonym.Name, synonym.Doc = n.redpanda, "Another name for "+n.confluent+"."
 	return []Key{k, synonym}
@@ -86,6 +86,19 @@ func SchemaValidation(topic map[string]string) (v schema.Validation) {
 		v.Value = valueValidation.strategyIn(topic)
 	}
 	return v
+}
+
+// WithoutValidation returns a topic's settings without those that validate the schema ids of one part of its records.
+func WithoutValidation(topic map[string]string, part schema.Part) map[string]string {
+	left := maps.Clone(topic)
+	for _, k := range []validationKeys{keyValidation, valueValidation} {
+		if k.part == part {
+			for _, row := range k.rows() {
+				delete(left, row.Name)
+			}
+		}
+	}
+	return left
 }
 
 // IsSchemaValidationKey reports whether a topic setting belongs to the validation of schema ids.

@@ -8,6 +8,6 @@ const SchemasListener = "SCHEMAS"
 const SchemasListenKey = "schema.registry.listen"
 
 var schemasTable = []Key{
-	{Name: SchemasListenKey, Type: String, NoDefault: true, Importance: Medium,
+	{Name: SchemasListenKey, Type: String, NoDefault: true, Importance: Medium, Travel: local,
 		Doc: "HOST:PORT of the broker's own schema registry, such as 0.0.0.0:8081; https://HOST:PORT encrypts it. Empty: it has no port."},
 }

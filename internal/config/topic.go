@@ -109,6 +109,9 @@ type Topic struct {
 
 	Mirrored bool // it is or was a mirror. No setting says so, but the metadata
 	Copied   bool // it still is one
+
+	// PolicyRemoved is true while a removed cleanup.policy is in force, which also only the metadata says.
+	PolicyRemoved bool
 }
 
 // ReplicaList is a checked list of replicas, PARTITION:BROKER,... or * for all.
@@ -148,7 +151,8 @@ func replicaList(v Value) ReplicaList {
 }
 
 // IsOnlyCompacted reports whether the oldest records may be the newest of their keys, so that the log start never moves.
-func (t Topic) IsOnlyCompacted() bool { return t.Compact && !t.Delete }
+// That includes a topic that keeps all records because its cleanup.policy was just removed.
+func (t Topic) IsOnlyCompacted() bool { return (t.Compact || t.PolicyRemoved) && !t.Delete }
 
 // EffectiveMinISR is the number of in-sync replicas that a write needs in a
 // topic of that replication factor. What was set on the topic is taken literally; a
