@@ -260,8 +260,8 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string, 
 	}
 	d.emitDifference(r, before, after)
 	d.setRemoved(t, removed)
-	was, _ := d.settings().TopicInForce(withRemoved(before, t.Removed))
-	is, _ := d.settings().TopicInForce(withRemoved(after, removed))
+	was, _ := d.settings().TopicInForce(policy.WithRemoved(before, t.Removed))
+	is, _ := d.settings().TopicInForce(policy.WithRemoved(after, removed))
 	if was.Unarchived = is.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, is)) > 0 {
 		d.endHold(t) // who keeps less wants the space now
 	}

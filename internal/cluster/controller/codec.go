@@ -84,6 +84,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"NoteEvictedDamage":   decodeBody[NoteEvictedDamage],
 	"NoteOmissions":       decodeBody[NoteOmissions],
 	"NoteRanges":          decodeBody[NoteRanges],
+	"NoteRetained":        decodeBody[NoteRetained],
 	"NoteSaving":          decodeBody[NoteSaving],
 	"SettleRanges":        decodeBody[SettleRanges],
 	"NotePoint":           decodeBody[NotePoint],

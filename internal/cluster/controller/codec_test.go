@@ -196,6 +196,7 @@ func TestCodec_RefusesWhatIsNoCommand(t *testing.T) {
 func FuzzDecodeCommand(f *testing.F) {
 	for _, c := range []Command{AllocateProducerIDs{Broker: 1, Epoch: 2}, DeleteTopics{Topics: []TopicRef{{Name: "a"}}},
 		CreateTopics{}, RegisterBroker{ID: 3},
+		NoteRetained{Broker: 4, Retains: true},
 		MarkBrokers{Stage: 1}, StartReassignments{Moves: []PlannedReassignment{{To: []kafka.BrokerID{1}}}}, UndeleteTopic{Name: "a"},
 		PurgeTopics{}} {
 		b, err := EncodeCommand(c)

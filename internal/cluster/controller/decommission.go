@@ -20,6 +20,24 @@ type MarkBrokers struct {
 	Stage   meta.Stage       `json:"Stage"`
 }
 
+// NoteRetained is the command that records whether a leaving broker has the files of removed replicas. While it has, its
+// decommission does not unregister it. The command does nothing if the broker is not leaving.
+type NoteRetained struct {
+	Broker  kafka.BrokerID `json:"Broker"`
+	Retains bool           `json:"Retains"`
+}
+
+func (c NoteRetained) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelFailover, "a note on retained replicas"); err != nil {
+		return Reply{}, err
+	}
+	if next := d.image.DepartureOf(c.Broker); next.Stage == meta.Leaving && next.Retains != c.Retains {
+		next.Retains = c.Retains
+		d.emit(&next)
+	}
+	return Reply{}, nil
+}
+
 // SetBalancing is the command that starts or stops the rebalancing of replicas across brokers.
 type SetBalancing struct {
 	On bool `json:"On"`

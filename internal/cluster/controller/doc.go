@@ -104,7 +104,7 @@
 //	alter_isr.go         AlterISR
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
-//	decommission.go      MarkBrokers, SetBalancing; what is off after an upgrade
+//	decommission.go      MarkBrokers, NoteRetained, SetBalancing; what is off after an upgrade
 //	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
 //	leader_racks.go      the topic setting leader.racks in placement and elections
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas

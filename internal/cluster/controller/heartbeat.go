@@ -122,6 +122,8 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrBrokerIDNotRegistered, "broker %d is not registered", c.Broker)
 	case c.IfLeaving && d.image.DepartureOf(c.Broker).Stage != meta.Leaving:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d is not being decommissioned", c.Broker)
+	case c.IfLeaving && d.image.DepartureOf(c.Broker).Retains:
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d keeps the files of removed replicas", c.Broker)
 	case !b.Fenced:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "broker %d is running: stop it first", c.Broker)
 	case slices.Contains(config.Voters(d.image.Config(meta.ClusterResource())), c.Broker):

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 // These constants limit links, which are the connections to source clusters for mirroring.
@@ -32,6 +34,8 @@ type SetLink struct {
 	Pattern  *string         `json:"Pattern"`
 	Throttle *int64          `json:"Throttle"`
 	At       kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
+	// SourcePaused is whether the source has deletion.paused. It requires meta.LevelFailover, and a link that exists.
+	SourcePaused *bool `json:"SourcePaused,omitzero"`
 }
 
 // RemoveLink is the command that removes a link to a source cluster. All mirror topics of the link must be promoted
@@ -66,6 +70,8 @@ type PromoteMirrors struct {
 	SkipIn []kafka.TopicID `json:"SkipIn,omitzero"`
 	At     kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
 	By     kafka.Principal `json:"By"` // By is the requesting principal; see WithPrincipal.
+	// PauseDeletion sets deletion.paused for the whole cluster. It requires meta.LevelFailover.
+	PauseDeletion bool `json:"PauseDeletion,omitzero"`
 }
 
 // PromotedTopic is a mirror topic to promote, with the verified end offset of each partition. In a forced
@@ -83,6 +89,8 @@ type PromotedTopic struct {
 	// SourceEnds are the end offsets that the source cluster last reported. They are set only with Force, from
 	// meta.LevelCutover on.
 	SourceEnds []kafka.Offset `json:"SourceEnds,omitzero"`
+	// Unvalidated lists the parts of the records whose schema ids the topic stops validating. It requires meta.LevelFailover.
+	Unvalidated []schema.Part `json:"Unvalidated,omitzero"`
 }
 
 // editableLink returns a copy of the named link, or a new link if none exists. It fails if the existing link points
@@ -123,6 +131,15 @@ func (c SetLink) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "a throttle of %d bytes a second; expected more, or 0 for none", *c.Throttle)
 	case c.Pattern != nil && (*c.Pattern == "" || len(*c.Pattern) > PatternMax):
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "a pattern of %d bytes; expected 1 to %d", len(*c.Pattern), PatternMax)
+	}
+	if c.SourcePaused != nil {
+		if err := d.needLevel(meta.LevelFailover, "remembering a source's pause"); err != nil {
+			return Reply{}, err
+		}
+		if d.image.Link(c.Link) == nil {
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "there is no link %q", clip(c.Link))
+		}
+		l.SourcePaused = *c.SourcePaused
 	}
 	if c.Throttle != nil {
 		l.Throttle = *c.Throttle
@@ -199,7 +216,7 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 		if _, named := asked[t.ID]; !t.Mirror.IsCopying() || t.Deleted != nil || !named && !c.All {
 			continue
 		}
-		if err := cmp.Or(c.check(t, asked[t.ID].Ends), d.adoptGroups(t, asked[t.ID])); err != nil {
+		if err := cmp.Or(c.check(t, asked[t.ID].Ends), d.setPromotedSettings(t, asked[t.ID])); err != nil {
 			return Reply{}, err
 		}
 		c.promote(d, t, asked[t.ID])
@@ -208,7 +225,13 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	if c.All && l.Pattern != "" {
 		next := *l
 		next.Pattern = ""
+		if c.Force && d.image.FeatureLevel() >= meta.LevelFailover {
+			next.FormerPattern = l.Pattern
+		}
 		d.emit(&next)
+	}
+	if c.PauseDeletion && len(reply.Topics) > 0 && !policy.Pauses(d.image.Config(meta.ClusterResource())) {
+		d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: config.DeletionPausedKey, Value: new("true")})
 	}
 	return reply, nil
 }
@@ -242,15 +265,22 @@ func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 	return checkAccepted(t)
 }
 
-// adoptGroups merges the source topic's retention.groups into the promoted topic's setting. The source's
-// retention.groups.max.ms is adopted only if the topic had no groups of its own.
-func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
-	own := t.Configs[config.GroupsKey]
-	if asked.Groups == "" {
+// setPromotedSettings drops the validation of schema ids that `asked` names, and merges the source topic's retention.groups
+// into the promoted topic's. The source's retention.groups.max.ms is adopted only if the topic had no groups of its own.
+func (d *decision) setPromotedSettings(t *meta.Topic, asked PromotedTopic) *Error {
+	if asked.Groups == "" && len(asked.Unvalidated) == 0 {
 		return nil
 	}
 	after := map[string]string{} // t.Configs is nil for a topic without settings.
 	maps.Copy(after, t.Configs)
+	for _, part := range asked.Unvalidated {
+		after = config.WithoutValidation(after, part)
+	}
+	if asked.Groups == "" {
+		d.emitDifference(meta.TopicResource(t.Name), t.Configs, after)
+		return nil
+	}
+	own := t.Configs[config.GroupsKey]
 	after[config.GroupsKey] = string(config.ParseGroups(own + "," + asked.Groups))
 	if own == "" && asked.GroupsMax != "" {
 		after[config.GroupsMaxKey] = asked.GroupsMax

@@ -181,4 +181,5 @@ func (d *decision) beginPattern(l *meta.Link, pattern string, at kafka.Timestamp
 		}
 	}
 	l.Pattern, l.Since, l.RoundAt, l.Listed = pattern, at, 0, 0
+	l.FormerPattern = ""
 }

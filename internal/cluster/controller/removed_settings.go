@@ -79,23 +79,13 @@ func (c AlterConfigs) removedAfter(d *decision, t *meta.Topic, r ResourceChange,
 		return list
 	}
 	until := cmp.Or(c.At, d.in.Now) + kafka.Timestamp(keptFor.Milliseconds())
-	for key, value := range policy.Protecting(d.settings(), after, withRemoved(removed, list)) {
+	for key, value := range policy.Protecting(d.settings(), after, policy.WithRemoved(removed, list)) {
 		if _, isListed := t.RemovedValue(key); !isListed {
 			list = append(list, meta.RemovedSetting{Key: key, Value: value, Until: until})
 		}
 	}
 	slices.SortFunc(list, func(x, y meta.RemovedSetting) int { return cmp.Compare(x.Key, y.Key) })
 	return list
-}
-
-// withRemoved returns a topic's overrides as if the settings in `removed` were restored.
-func withRemoved(overrides map[string]string, removed []meta.RemovedSetting) map[string]string {
-	all := map[string]string{}
-	maps.Copy(all, overrides)
-	for _, s := range removed {
-		all[s.Key] = s.Value
-	}
-	return all
 }
 
 // removedInForce returns the value in force of a removed topic setting.

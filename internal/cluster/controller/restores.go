@@ -269,7 +269,7 @@ func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error
 	if len(asked.Ends) != len(t.Partitions) || slices.Min(asked.Ends) < 0 || len(t.Mirror.Diverged) > 0 && !c.Force {
 		return refuse(kafka.ErrPolicyViolation, "topic %s is not complete", t.Name)
 	}
-	if err := d.adoptGroups(t, asked); err != nil {
+	if err := d.setPromotedSettings(t, asked); err != nil {
 		return err
 	}
 	m, state := *t.Mirror, t.Lifecycle

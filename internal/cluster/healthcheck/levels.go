@@ -109,6 +109,10 @@ func featuresFromLevel15(level int) []string {
 		return []string{"a retention setting that a tool removes from a topic stays in force for topic.delete.retention.ms"}
 	case 32:
 		return []string{"a topic can refuse records without a registered schema id"}
+	case 33:
+		return []string{"a promotion keeps the source's deletion.paused",
+			"a failover drops a validation of schema ids that lacks its subjects, and notices topics that it has missed",
+			"a decommissioned broker that keeps the files of removed replicas is not removed when it stops"}
 	}
 	return nil
 }

@@ -181,6 +181,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case (kind == KindLink || kind == KindDeparture) && version > 1:
+		return LevelFailover
 	case kind >= KindRemovedSettings:
 		return LevelRemovedSettings
 	case kind >= KindBalanceSpending:
@@ -193,7 +195,7 @@ func levelOf(r Record) FeatureLevel {
 		return LevelGuards
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:
 		return LevelPauses
-	case kind >= KindLossRanges, (kind == KindLink || kind == KindMirror) && version > 1:
+	case kind >= KindLossRanges, kind == KindMirror && version > 1:
 		return LevelCutover
 	case kind >= KindWalk, kind >= KindArchive && version > 1:
 		return LevelSound

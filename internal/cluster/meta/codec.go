@@ -36,8 +36,8 @@ var versions = map[Kind]uint8{
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
-	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
-	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
+	KindIncident: 1, KindAcceptance: 1, KindDeparture: 2, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
+	KindLink: 2, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
 	KindArchive: 2, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 2, KindRemoveFlaw: 1, KindAddedPartitions: 1,
 	KindTier: 1, KindBalanceSpending: 1, KindRemovedSettings: 1,
@@ -168,7 +168,7 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindAcceptance:
 		return decodeAcceptance(r)
 	case KindDeparture:
-		return decodeDeparture(r)
+		return decodeDeparture(version, r)
 	case KindBalancing:
 		return &Balancing{On: flag(r)}
 	case KindBalanceSpending:
@@ -193,7 +193,7 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 func decodeCopying(kind Kind, version uint8, r *bin.Reader) Record {
 	switch kind {
 	case KindLink:
-		return decodeLink(r)
+		return decodeLink(version, r)
 	case KindRemoveLink:
 		return &RemoveLink{Name: text(r, textMax)}
 	case KindMirror:

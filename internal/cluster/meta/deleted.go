@@ -167,23 +167,26 @@ type TopicTotals struct {
 // DeletedTotals returns the totals of the topics that are deleted but not yet purged.
 func (i *Image) DeletedTotals() TopicTotals { return i.deleted }
 
-// oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended,
-// have removed settings or use a special directory name. It returns "" for all other topics.
+// oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended
+// or use a special directory name. It returns "" for all other topics.
 func oddKey(t *Topic) string {
-	if t == nil || t.Directory == "" && !t.IsHeld() && len(t.Removed) == 0 {
+	if t == nil || t.Directory == "" && !t.IsHeld() {
 		return ""
 	}
 	return strings.ToLower(t.Dir()) + "/" + t.ID.String()
 }
 
-// indexLifecycles updates the index Image.odd and the count of deleted topics for the changed topics.
+// indexLifecycles updates Image.odd, Image.removing and the count of deleted topics for the changed topics.
 func (a *applier) indexLifecycles() {
-	var changes []ordered.Change[string, kafka.TopicID]
+	var changes, removing []ordered.Change[string, kafka.TopicID]
 	for id, t := range a.topics {
 		old := a.old.TopicByID(id)
 		// A topic's directory name never changes, so one of the two keys is empty.
 		if was, is := oddKey(old), oddKey(t); was != is {
 			changes = append(changes, ordered.Change[string, kafka.TopicID]{Key: was + is, Value: id, Gone: is == ""})
+		}
+		if was, is := removingKey(old), removingKey(t); was != is {
+			removing = append(removing, ordered.Change[string, kafka.TopicID]{Key: was + is, Value: id, Gone: is == ""})
 		}
 		if old != nil && old.Deleted != nil {
 			a.next.deleted.Topics--
@@ -193,6 +196,7 @@ func (a *applier) indexLifecycles() {
 		}
 	}
 	a.next.odd = ordered.With(a.next.odd, changes)
+	a.next.removing = ordered.With(a.next.removing, removing)
 }
 
 // Held iterates over the topics whose retention is suspended, which includes deleted and recently undeleted topics.

@@ -46,7 +46,9 @@ type Image struct {
 	departures ordered.Map[kafka.BrokerID, *Departure]
 	balancing  bool
 	odd        ordered.Map[string, kafka.TopicID] // see oddKey
-	deleted    TopicTotals
+	// removing indexes the topics that are not deleted and have removed settings, by removingKey.
+	removing ordered.Map[string, kafka.TopicID]
+	deleted  TopicTotals
 
 	balanceSpent []SpentHour // see BalanceSpending
 
@@ -123,6 +125,7 @@ func Empty() *Image {
 		tiers:       ordered.New[kafka.TopicIDPartition, *Tier](comparePartitions),
 		usedIDs:     ordered.New[kafka.TopicID, *Tier](compareTopicIDs),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
+		removing:    ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
 

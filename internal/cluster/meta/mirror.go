@@ -29,6 +29,13 @@ type Link struct {
 	Rounds  int64
 	RoundAt kafka.Timestamp
 	Listed  int
+
+	// The following fields require LevelFailover and are encoded in record version 2.
+
+	// SourcePaused is true if the source had deletion.paused when the link last asked.
+	SourcePaused bool
+	// FormerPattern is the Pattern that the link had before a forced promotion ended its standby.
+	FormerPattern string
 }
 
 // RemoveLink is the metadata record that removes a link to a source cluster. No topic may still refer to the link.
@@ -194,7 +201,13 @@ func (*RemoveLink) Kind() Kind { return KindRemoveLink }
 // Kind implements Record.
 func (*Mirror) Kind() Kind { return KindMirror }
 
-func (*Link) version() uint8       { return 1 }
+func (l *Link) version() uint8 {
+	if l.SourcePaused || l.FormerPattern != "" {
+		return 2
+	}
+	return 1
+}
+
 func (*RemoveLink) version() uint8 { return 1 }
 
 func (m *Mirror) version() uint8 {
@@ -211,13 +224,24 @@ func (l *Link) body(dst []byte) []byte {
 	dst = bin.AppendVarlong(dst, int64(l.Since))
 	dst = bin.AppendUvarlong(dst, uint64(l.Rounds))
 	dst = bin.AppendVarlong(dst, int64(l.RoundAt))
-	return bin.AppendUvarint(dst, uint32(l.Listed))
+	dst = bin.AppendUvarint(dst, uint32(l.Listed))
+	if l.version() == 1 {
+		return dst
+	}
+	return bin.AppendString(bin.AppendBool(dst, l.SourcePaused), l.FormerPattern, true)
 }
 
-func decodeLink(r *bin.Reader) *Link {
-	return &Link{Name: text(r, textMax), Source: text(r, textMax), Throttle: natural(r), Pattern: text(r, textMax),
+func decodeLink(version uint8, r *bin.Reader) *Link {
+	l := &Link{Name: text(r, textMax), Source: text(r, textMax), Throttle: natural(r), Pattern: text(r, textMax),
 		Since: kafka.Timestamp(r.Varlong()), Rounds: natural(r), RoundAt: kafka.Timestamp(r.Varlong()),
 		Listed: int(bounded(r, math.MaxInt32))}
+	if version > 1 {
+		l.SourcePaused, l.FormerPattern = flag(r), text(r, textMax)
+	}
+	if r.OK() && l.version() != version {
+		r.Fail(errValue)
+	}
+	return l
 }
 
 func (l *RemoveLink) body(dst []byte) []byte { return bin.AppendString(dst, l.Name, true) }
@@ -275,8 +299,12 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 
 // String describes the link on one line.
 func (l *Link) String() string {
-	return fmt.Sprintf("link %s to %q throttle %d pattern %q since %d, %d rounds, the last at %d listed %d", l.Name, l.Source,
+	line := fmt.Sprintf("link %s to %q throttle %d pattern %q since %d, %d rounds, the last at %d listed %d", l.Name, l.Source,
 		l.Throttle, l.Pattern, l.Since, l.Rounds, l.RoundAt, l.Listed)
+	if l.version() > 1 {
+		line += fmt.Sprintf(", source paused %t, former pattern %q", l.SourcePaused, l.FormerPattern)
+	}
+	return line
 }
 
 // text describes the mirror state for text dumps of an image. It is empty if m is nil, as for most topics.

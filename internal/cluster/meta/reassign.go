@@ -54,6 +54,9 @@ type Departure struct {
 	// Retired lists the data directories that were decommissioned under this broker id, at most FormerMax. They may
 	// not register again.
 	Retired []kafka.DirectoryID
+	// Retains is true if the leaving broker last reported that it has the files of removed replicas, which may be the
+	// only good copies. It requires LevelFailover, and is encoded as record version 2.
+	Retains bool
 }
 
 // Balancing is the metadata record that starts or stops the rebalancing of replicas across brokers.
@@ -67,7 +70,14 @@ func (*Departure) Kind() Kind { return KindDeparture }
 // Kind implements Record.
 func (*Balancing) Kind() Kind { return KindBalancing }
 
-func (*Departure) version() uint8 { return 1 }
+// A record of version 2 has the fields of version 1, and means that Retains is true.
+func (d *Departure) version() uint8 {
+	if d.Retains {
+		return 2
+	}
+	return 1
+}
+
 func (*Balancing) version() uint8 { return 1 }
 
 func (d *Departure) body(dst []byte) []byte {
@@ -78,14 +88,18 @@ func (d *Departure) body(dst []byte) []byte {
 
 func (b *Balancing) body(dst []byte) []byte { return bin.AppendBool(dst, b.On) }
 
-func decodeDeparture(r *bin.Reader) *Departure {
+func decodeDeparture(version uint8, r *bin.Reader) *Departure {
 	return &Departure{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Stage: Stage(bounded(r, uint32(Leaving))),
-		Retired: decodeDirectories(r)}
+		Retired: decodeDirectories(r), Retains: version > 1}
 }
 
 // String describes the record on one line.
 func (d *Departure) String() string {
-	return fmt.Sprintf("broker %d is %s, retired directories %v", d.Broker, d.Stage, d.Retired)
+	line := fmt.Sprintf("broker %d is %s, retired directories %v", d.Broker, d.Stage, d.Retired)
+	if d.Retains {
+		line += ", retains removed replicas"
+	}
+	return line
 }
 
 // DepartureOf returns the broker's drain or decommission state. A broker without a record has the stage Staying.
@@ -119,7 +133,8 @@ func (a *applier) applyDeparture(r *Departure) error {
 // spending of continuous balancing.
 func isSameDepartures(from, to *Image) bool {
 	for d := range from.Departures() {
-		if other := to.DepartureOf(d.Broker); other.Stage != d.Stage || !slices.Equal(other.Retired, d.Retired) {
+		other := to.DepartureOf(d.Broker)
+		if other.Stage != d.Stage || other.Retains != d.Retains || !slices.Equal(other.Retired, d.Retired) {
 			return false
 		}
 	}

@@ -121,7 +121,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelSchemaChecks
+	FeatureLevelMax FeatureLevel = LevelFailover
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -229,6 +229,10 @@ const LevelRemovedSettings FeatureLevel = 31
 
 // LevelSchemaChecks allows a topic to refuse records without a registered schema id. An older leader would accept them.
 const LevelSchemaChecks FeatureLevel = 32
+
+// LevelFailover allows a link to remember its source's deletion.paused and its pattern before a failover, and a departure to
+// say that the broker retains removed replicas. An older broker cannot read these records.
+const LevelFailover FeatureLevel = 33
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -3,6 +3,7 @@ package meta
 import (
 	"fmt"
 	"iter"
+	"strings"
 
 	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/bin"
@@ -70,11 +71,19 @@ func (t *Topic) RemovedValue(key string) (value string, found bool) {
 	return "", false
 }
 
+// removingKey returns the topic's key in Image.removing, or "" if it has none.
+func removingKey(t *Topic) string {
+	if t == nil || t.Deleted != nil || len(t.Removed) == 0 {
+		return ""
+	}
+	return strings.ToLower(t.Dir()) + "/" + t.ID.String()
+}
+
 // WithRemovedSettings iterates over the topics that have a removed setting in force.
 func (s Served) WithRemovedSettings() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for id := range ordered.Values(s.image.odd) {
-			if t := s.TopicByID(id); t != nil && len(t.Removed) > 0 && !yield(t) {
+		for id := range ordered.Values(s.image.removing) {
+			if !yield(s.TopicByID(id)) {
 				return
 			}
 		}
@@ -82,12 +91,7 @@ func (s Served) WithRemovedSettings() iter.Seq[*Topic] {
 }
 
 // HasRemovedSettings reports whether any topic has a removed setting in force.
-func (s Served) HasRemovedSettings() bool {
-	for range s.WithRemovedSettings() {
-		return true
-	}
-	return false
-}
+func (s Served) HasRemovedSettings() bool { return s.image.removing.Len() > 0 }
 
 // removedText describes the topic's removed settings for Image.String.
 func (t *Topic) removedText() (s string) {

@@ -5,6 +5,7 @@ package policy
 // this file.
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
 )
 
 // RemovedPrefix, followed by the key of a removed setting, names a read-only entry in a topic's DescribeConfigs
@@ -71,16 +73,13 @@ func merged(base, over map[string]string) map[string]string {
 	return all
 }
 
-// replacedBy returns the overrides that `next` replaces. A removed setting counts if `next` sets its key again, so that
-// restoring it changes nothing.
-func replacedBy(t *meta.Topic, next map[string]string) map[string]string {
-	own := merged(t.Configs, nil)
-	for _, s := range t.Removed {
-		if _, isSet := next[s.Key]; isSet {
-			own[s.Key] = s.Value
-		}
+// WithRemoved returns a topic's overrides as if the settings in `removed` were restored.
+func WithRemoved(overrides map[string]string, removed []meta.RemovedSetting) map[string]string {
+	all := merged(overrides, nil)
+	for _, s := range removed {
+		all[s.Key] = s.Value
 	}
-	return own
+	return all
 }
 
 // Overrides returns the topic's own settings in force, which include its removed settings. The caller must not change
@@ -152,4 +151,15 @@ func ApplyRemoved(described map[string]string) {
 			delete(described, name)
 		}
 	}
+}
+
+// EmptyPolicyWarning returns a warning if a copy of a topic gets these settings and an empty cleanup.policy, and otherwise
+// "". The original had that policy in force if its own had just been removed; see Overrides.
+func EmptyPolicyWarning(topic string, settings map[string]string) string {
+	if value, isSet := settings[cleanupKey]; !isSet || strings.TrimSpace(value) != "" {
+		return ""
+	}
+	return fmt.Sprintf("topic %s gets an empty cleanup.policy, so it never deletes or compacts a record. The original's policy was "+
+		"empty, or had just been removed. When the topic is open for writes, choose one, as in `%s`", topic,
+		shell.Holdfast("topic alter", topic).With("--set", cleanupKey+"=compact"))
 }

@@ -47,6 +47,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.InvalidSet
 		settings, _ = b.WithDeletionPaused("the topic is in a failback to its source").TopicInForce(own)
 	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
+	_, settings.PolicyRemoved = t.RemovedValue(cleanupKey)
 	if t.Mirror.IsCopying() {
 		settings.RetentionMs, settings.RetentionBytes = -1, -1
 	}

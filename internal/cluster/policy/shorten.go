@@ -117,7 +117,12 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 		}
 		found := plain
 		if len(old.Configs)+len(t.Configs) > 0 {
-			found = changes(replacedBy(old, t.Configs), t.Configs)
+			// A removed setting counts if it is set again, so that restoring it changes nothing.
+			setAgain := slices.DeleteFunc(slices.Clone(old.Removed), func(s meta.RemovedSetting) bool {
+				_, isSet := t.Configs[s.Key]
+				return !isSet
+			})
+			found = changes(WithRemoved(old.Configs, setAgain), t.Configs)
 		}
 		for _, c := range found {
 			if _, listed := at[c]; !listed {
