@@ -422,7 +422,8 @@ func TestGroupList_WithoutABroker(t *testing.T) {
 	}
 	defer c.Close()
 	c.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) { // of one of them
-		if len(req.(*kmsg.ListGroupsRequest).TypesFilter) > 0 { // the question for the groups' types goes out at the same time
+		c.KeepControl()
+		if c.CurrentNode() == 0 {
 			return nil, nil, false
 		}
 		out := req.ResponseKind().(*kmsg.ListGroupsResponse)

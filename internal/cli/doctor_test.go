@@ -201,7 +201,7 @@ func TestDoctor_OtherBrokersAreNotCalledSafe(t *testing.T) {
 // If a __consumer_offsets partition has no leader, ListGroups omits its groups without an error. The doctor must
 // report the list as incomplete.
 func TestDoctor_GroupsWithoutACoordinatorAreUnknown(t *testing.T) {
-	const unknown = "not all groups were listed: partitions of __consumer_offsets have no leader"
+	const unknown = "not all groups were listed: there is no leader for 1 partition of __consumer_offsets"
 	for leader, want := range map[int32]bool{0: false, -1: true} {
 		c, addr := fake(t, "t")
 		_, port, err := net.SplitHostPort(addr)

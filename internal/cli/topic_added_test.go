@@ -62,7 +62,7 @@ func TestAddPartitions_WarnsOfUnprotectedGroupsAndCountsTheLagOfOthers(t *testin
 		}
 	}
 	b.run("a\nb\nc\n", "produce t -p 1").want(t, 0)
-	for group, lag := range map[string]string{"billing": `"lag":3`, "assigner": `"lag":-1`} {
+	for group, lag := range map[string]string{"billing": `"lag":3`, "assigner": `"lag":3`} {
 		out := strings.Join(strings.Fields(b.run("", "group describe "+group+" -O json").want(t, 0).out), "")
 		if !strings.Contains(out, lag+`,"stable_lag"`) {
 			t.Errorf("group %s lacks %s: %s", group, lag, out)

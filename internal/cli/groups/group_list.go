@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,10 +14,8 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/platform/units"
-	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // listedGroup is one line of group list.
@@ -63,11 +62,11 @@ func (a *app) groupListCommand() *cobra.Command {
 }
 
 func (a *app) listGroups(ctx context.Context, states []string) error {
-	found, silent, err := a.source(position.OffsetsMax).List(ctx, describeMax, states...)
+	found, coverage, err := a.source(position.OffsetsMax).List(ctx, describeMax, states...)
 	if err != nil {
 		return err
 	}
-	isComplete := a.warnOfUnlistedGroups(ctx, silent)
+	isComplete := a.warnOfCoverage(coverage)
 	a.explainUnknownLags(found)
 	list := []listedGroup{}
 	var rows []any
@@ -105,20 +104,31 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 	return command.Exit(command.ExitUnknown)
 }
 
-// warnOfUnlistedGroups prints each reason why ListGroups may have left out groups, and reports whether there is none.
+// warnOfCoverage prints why groups may be missing from a list. It returns false if some are known to be.
+func (a *app) warnOfCoverage(c listing.Coverage) (isComplete bool) {
+	for _, x := range c.Silent {
+		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v", x.Broker, x.Err)
+	}
+	if c.Missing != nil && len(c.Silent) == 0 {
+		a.Talk("warning: some groups may be missing: %v; `holdfast cluster health` says why", c.Missing)
+	}
+	if c.Unchecked != nil {
+		a.Talk("warning: some groups may be missing: %v", c.Unchecked)
+	}
+	return c.Missing == nil
+}
+
+// warnOfUnlistedGroups is warnOfCoverage for a caller that knows only which brokers have not answered its list.
 func (a *app) warnOfUnlistedGroups(ctx context.Context, silent []kadm.ShardError) (isComplete bool) {
-	for _, missing := range silent {
-		a.Talk("warning: no answer from broker %d, and the groups that it coordinates are not listed: %v",
-			missing.Broker.NodeID, missing.Err)
+	var c listing.Coverage
+	for _, x := range silent {
+		c.Missing, c.Silent = x.Err, append(c.Silent, listing.Silent{Broker: x.Broker.NodeID, Err: x.Err})
 	}
-	leaderless, err := plan.Uncoordinated(ctx, a.Conn)
-	if err == nil && leaderless > 0 {
-		err = fmt.Errorf("no leader for %s; `holdfast cluster health` says why", units.Plural(leaderless, "partition"))
+	if len(silent) == 0 {
+		_, coverage, err := a.source(describeMax).ListNames(ctx, describeMax)
+		c, c.Missing = coverage, cmp.Or(err, coverage.Missing)
 	}
-	if err != nil {
-		a.Talk("warning: some groups may be missing: %s: %v", kafka.OffsetsTopic, err)
-	}
-	return err == nil && len(silent) == 0
+	return a.warnOfCoverage(c)
 }
 
 // explainUnknownLags prints one line for each reason why a lag is shown as "?".

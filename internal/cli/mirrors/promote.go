@@ -108,7 +108,7 @@ func (o *promoteRun) prepare(cmd *cobra.Command) (err error) {
 func (o *promoteRun) promote(ctx context.Context, l cutover.Link) error {
 	plan, err := l.PlanPromotion(ctx, o.promotion)
 	if err != nil {
-		return o.suggestForce(err)
+		return o.suggestFix(err)
 	}
 	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
@@ -147,10 +147,13 @@ func unskippedError(plan cutover.PromotionPlan) error {
 		"Only a promotion skips offsets. Set a program that stores its own position to the end that `holdfast topic describe` shows.")
 }
 
-// suggestForce adds a hint about --force to err if the source cluster is unreachable.
-func (o *promoteRun) suggestForce(err error) error {
+// suggestFix adds advice to err if the source cluster is unreachable, or has not listed all groups.
+func (o *promoteRun) suggestFix(err error) error {
 	if why, is := errors.AsType[*mirrorsource.Error](err); is && why.Cause == mirrorsource.Unreachable {
 		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
+			cutover.Fix(o.name, why.Cause))
+	} else if is && why.Cause == mirrorsource.GroupsUnlisted {
+		return failure.WithFix(errors.New(err.Error()), "No topic was promoted. %s. Then run the command again.",
 			cutover.Fix(o.name, why.Cause))
 	}
 	return err
@@ -212,6 +215,9 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	if len(plan.Closed) > 0 {
 		p.Line("warning: these are closed here by a failback, and stay so: %s", display.SomeNames(plan.Closed))
+	}
+	if plan.GroupsUnchecked != "" {
+		p.Line("warning: %s.", cutover.UncheckedGroupsText(plan.GroupsUnchecked))
 	}
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {

@@ -108,29 +108,6 @@ func (g *group) mayLackPartition(s TopicState, id kafka.TopicID, p int32) bool {
 	return s.Partitions > 0 && p >= s.Partitions && g.hasOffsetsOf(id)
 }
 
-// appendUnstarted appends the offset 0 for each added partition in which the group has not committed yet and would
-// begin at the log start. A restored topic has no added partitions, so a backup must store that position explicitly.
-func (m *Machine) appendUnstarted(all []Committed, g *group) []Committed {
-	if g.consumer == nil && g.protocolType != consumerProtocol {
-		return all
-	}
-	seen := map[kafka.TopicID]bool{}
-	for _, tp := range g.partitions() {
-		id := g.offsets[tp.Topic].partitions[tp.Partition].topicID
-		if seen[id] {
-			continue
-		}
-		seen[id] = true
-		for p, end := m.firstAddedFor(g, id), m.topicState(id).Partitions; int32(p) < end; p++ {
-			at := kafka.TopicIDPartition{TopicID: id, Partition: p}
-			if _, there := g.stored(at); !there {
-				all = append(all, Committed{Group: g.name, TopicIDPartition: at})
-			}
-		}
-	}
-	return all
-}
-
 // storeLogStarts stores the log start offset as the group's offset in each added partition of `ids` whose first
 // records were deleted before the group committed there. Without a stored offset, every OffsetFetch would record the
 // gap again after an operator has accepted it.

@@ -108,7 +108,7 @@ func TestAdded_AGroupWithoutMembersGetsNoOffsetButItsBackupHasOne(t *testing.T) 
 	r.grow()
 	r.wantTold(7, -1, -1)
 	r.want("backup", r.m.Committed().Value[1:],
-		[]Committed{{Group: "g", TopicIDPartition: kafka.TopicIDPartition{TopicID: growingTopic, Partition: 2}}})
+		[]Committed{{Group: "g", TopicIDPartition: kafka.TopicIDPartition{TopicID: growingTopic, Partition: 2}, Unstarted: true}})
 	r.enter("b")
 	r.advance(testSettings().InitialDelay)
 	r.wantTold(7, -1, 0)

@@ -19,6 +19,8 @@ import (
 const (
 	// maxTrackedOffsets limits the size of each map in carryOverTracker. A map that reaches the limit is cleared.
 	maxTrackedOffsets = 20_000
+	// maxNameBytes limits carryOverTracker.nameBytes. Further names are not kept.
+	maxNameBytes = 2 << 20
 	// maxFetchers is how many connections are remembered as having fetched one committed offset.
 	maxFetchers = 8
 	// anyMember is a pseudo connection name in carryOverTracker.fetchers. It records that some client fetched the
@@ -44,6 +46,9 @@ type carryOverTracker struct {
 	// earlier maps a group and a topic name to the id of the topic whose offset was last deleted or replaced under
 	// that name. All keys use partition 0. A replay rebuilds the map, unless compaction has removed the records.
 	earlier map[carryOverKey]kafka.TopicID
+	// earlierNames lists, by group, the topic names whose hashes `earlier` has had. nameBytes is the size of these names.
+	earlierNames map[string][]string
+	nameBytes    int
 }
 
 // earlierCommit holds what is remembered of a group's last commit in an earlier topic with the same name.

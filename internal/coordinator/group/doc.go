@@ -126,6 +126,7 @@
 //	carry_over.go    consumers that carry a position over into another log
 //	recreated.go     where a group begins in a topic that was made anew
 //	added.go         where a group begins in a partition that was added
+//	unstarted.go     where a group without an offset would begin at the log start
 //	expiry.go        offsets that are due, until their gaps are known
 //	unsubscribed.go  offsets of topics that the members have left
 //	amend.go         offsets that the machine changes by itself

@@ -34,6 +34,9 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 		answer.Topics = g.fetch(m.catalog(), r.Topics, requireStable)
 		m.withholdUnverified(g, answer.Topics)
 	}
+	if r.Unstarted {
+		answer.Unstarted = m.unstartedOf(g)
+	}
 	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
 }
 

@@ -58,6 +58,8 @@ type Committed struct {
 	Offset   kafka.Offset
 	Metadata string
 	Share    bool // true if Offset is the start offset of a share-partition
+	// Unstarted is true if the group has committed nothing in the partition, and would begin at its log start. Offset is then 0.
+	Unstarted bool
 	// ShareTopics lists all topics that a share group subscribes to. An entry with this field set names no
 	// partition, and its Offset is kafka.NoOffset.
 	ShareTopics []string
@@ -86,6 +88,9 @@ func (m *Machine) Committed() Read[[]Committed] {
 			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
+		all = m.appendUnstarted(all, g)
+	}
+	for _, g := range m.purgedGroups() {
 		all = m.appendUnstarted(all, g)
 	}
 	for _, g := range m.shares.table.Summaries() {

@@ -62,6 +62,11 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 			})
 		}
 	}
+	if r.Unstarted {
+		for _, g := range m.purgedGroups() {
+			groups = append(groups, wire.ListGroupsResponseGroup{Group: g.name, GroupState: "Dead"})
+		}
+	}
 	for _, g := range m.shares.table.Summaries() {
 		if types(sharegroup.Kind) && states(g.State) {
 			groups = append(groups,

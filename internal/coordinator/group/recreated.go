@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -21,27 +23,40 @@ func (r *carryOverTracker) noteReplaced(g *group, tp kafka.TopicPartition, next 
 		return
 	}
 	if r.earlier == nil || len(r.earlier) >= maxTrackedOffsets {
-		r.earlier = map[carryOverKey]kafka.TopicID{}
+		r.earlier, r.earlierNames, r.nameBytes = map[carryOverKey]kafka.TopicID{}, map[string][]string{}, 0
 	}
-	r.earlier[carryOverKeyOf(g.name, []byte(tp.Topic), 0)] = old
+	key, size := carryOverKeyOf(g.name, []byte(tp.Topic), 0), len(g.name)+len(tp.Topic)
+	if _, known := r.earlier[key]; !known && r.nameBytes+size <= maxNameBytes && !slices.Contains(r.earlierNames[g.name], tp.Topic) {
+		r.earlierNames[g.name] = append(r.earlierNames[g.name], tp.Topic)
+		r.nameBytes += size
+	}
+	r.earlier[key] = old
 }
 
 // isRecreated reports whether the group has had an offset in any partition of an earlier topic with the name
 // `topic` and an id other than `id`.
 func (m *Machine) isRecreated(g *group, topic string, id kafka.TopicID) bool {
+	if m.hasReplacedOffset(g, topic, id) {
+		return true
+	}
+	if catalog := m.catalog(); catalog != nil && len(g.offsets) > 0 {
+		for deleted, name := range catalog.Deleted() {
+			if name == topic && otherTopic(deleted, id) && g.hasOffsetsOf(deleted) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasReplacedOffset reports whether the group has or had an offset under the key `topic` with an id other than `id`.
+func (m *Machine) hasReplacedOffset(g *group, topic string, id kafka.TopicID) bool {
 	if len(m.restarts.earlier) > 0 && otherTopic(m.restarts.earlier[carryOverKeyOf(g.name, []byte(topic), 0)], id) {
 		return true
 	}
 	if t := g.offsets[topic]; t != nil {
 		for _, c := range t.partitions {
 			if otherTopic(c.topicID, id) {
-				return true
-			}
-		}
-	}
-	if catalog := m.catalog(); catalog != nil && len(g.offsets) > 0 {
-		for deleted, name := range catalog.Deleted() {
-			if name == topic && otherTopic(deleted, id) && g.hasOffsetsOf(deleted) {
 				return true
 			}
 		}

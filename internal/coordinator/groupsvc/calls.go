@@ -133,6 +133,9 @@ func (c *Coordinator) Shards() Shards {
 	return append(c.host.Shards(), make(Shards, c.host.Offline())...)
 }
 
+// Index returns the partition of __consumer_offsets that the ticket number i of List covers, if that ticket has succeeded.
+func (s Shards) Index(i int) kafka.PartitionIndex { return s[i].Index() }
+
 // List handles ListGroups, one ticket for each shard:
 // []wire.ListGroupsResponseGroup.
 func (s Shards) List(w *purgatory.Waiter, q *wire.ListGroupsRequest) []*Ticket {

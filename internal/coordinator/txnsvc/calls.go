@@ -146,24 +146,25 @@ func (c *Coordinator) Describe(ctx context.Context, id string) (txn.Description,
 }
 
 // List handles a ListTransactions request. If any shard is unavailable, List returns an error, because a client
-// would mistake a partial list for a complete one.
-func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.Description, code kafka.ErrorCode) {
+// would mistake a partial list for a complete one. `listed` holds the partitions that the list covers.
+func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.Description, listed []int32, code kafka.ErrorCode) {
 	if c.host.Offline() > 0 {
-		return nil, kafka.ErrCoordinatorNotAvailable
+		return nil, nil, kafka.ErrCoordinatorNotAvailable
 	}
 	if len(c.host.Unloaded(c.o.Self)) > 0 {
-		return nil, kafka.ErrCoordinatorLoadInProgress
+		return nil, nil, kafka.ErrCoordinatorLoadInProgress
 	}
 	quick := filter.WithoutPattern() // matching a pattern may take seconds, so it is done outside the shard's lock
 	for _, s := range c.host.Shards() {
 		some, code := read(ctx, c, s, func(m *txn.Machine) effect.Read[[]txn.Description] { return m.List(quick) })
 		if code != kafka.ErrNone {
 			// This is the only error code on which every client retries at the same broker.
-			return nil, kafka.ErrCoordinatorLoadInProgress
+			return nil, nil, kafka.ErrCoordinatorLoadInProgress
 		}
 		all = append(all, slices.DeleteFunc(some, func(d txn.Description) bool { return !filter.Matches(d.TransactionalID) })...)
+		listed = append(listed, int32(s.Index()))
 	}
-	return all, kafka.ErrNone
+	return all, listed, kafka.ErrNone
 }
 
 // read runs the read-only function `ask` on a shard's state machine, and returns the result once the records that

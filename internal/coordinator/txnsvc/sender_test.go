@@ -140,7 +140,7 @@ func TestList_MeasuresAgeAtTheRequest(t *testing.T) {
 		<-time.After(50 * time.Millisecond)
 		for age, want := range map[int64]int{40: 1, 5000: 0} {
 			filter, _, _ := txn.NewFilter(&wire.ListTransactionsRequest{DurationFilterMillis: age})
-			if list, code := o.List(t.Context(), filter); code != kafka.ErrNone || len(list) != want {
+			if list, _, code := o.List(t.Context(), filter); code != kafka.ErrNone || len(list) != want {
 				t.Errorf("older than %d ms: %v, %s; want %d", age, list, code, want)
 			}
 		}

@@ -137,6 +137,8 @@ type Commit struct {
 	Offset    kafka.Offset         `json:"offset"`
 	Metadata  string               `json:"metadata,omitzero"`
 	Share     bool                 `json:"share,omitzero"` // Share is true if Offset is the start offset of a share-partition.
+	// Unstarted is true if the group had no offset in the partition, and would have begun at its log start. Offset is then 0.
+	Unstarted bool `json:"unstarted,omitzero"`
 }
 
 // Point is a restore point: the topics, committed offsets, users and ACLs of a cluster at one moment.

@@ -133,7 +133,7 @@ func (s *Service) localGroups(ctx context.Context, call archivecall.Call) (all [
 			continue
 		}
 		g.Commits = append(g.Commits, archive.Commit{Topic: archive.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,
-			Metadata: x.Metadata, Share: x.Share})
+			Metadata: x.Metadata, Share: x.Share, Unstarted: x.Unstarted})
 	}
 	return all, nil
 }

@@ -20,7 +20,7 @@ const (
 	// GetOffsets returns the source's offsets of the kind Call.Mark for Call.Topics in Reply.Offsets.
 	GetOffsets Kind = "offsets"
 	// GetGroups returns the source's groups Call.Groups, or all groups if that is empty, in Reply.Groups, with
-	// members and stable offsets.
+	// members and stable offsets. It fails if groups are known to be missing, and may set Reply.GroupsUnchecked.
 	GetGroups Kind = "groups"
 	GetSizes  Kind = "sizes" // GetSizes returns the sizes of Call.Topics at the source in Reply.Sizes.
 	// GetProducers returns the producers that have written to Call.Topics at the source in Reply.Writers.
@@ -148,7 +148,8 @@ type Reply struct {
 	Settings         map[string]map[string]string    `json:"settings,omitzero"`
 	Offsets          mirrorsource.Offsets            `json:"offsets,omitzero"`
 	Groups           []mirrorsource.Group            `json:"groups,omitzero"`
-	Sizes            map[string]int64                `json:"sizes,omitzero"` // size of one replica in bytes, by topic
+	GroupsUnchecked  string                          `json:"groups_unchecked,omitzero"` // see mirrorsource.GroupList
+	Sizes            map[string]int64                `json:"sizes,omitzero"`            // size of one replica in bytes, by topic
 	Writers          map[string]mirrorsource.Writers `json:"writers,omitzero"`
 	Access           mirrorsource.Access             `json:"access,omitzero"`
 	Here             mirror.DigestRange              `json:"here,omitzero"`

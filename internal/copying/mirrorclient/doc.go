@@ -9,6 +9,7 @@
 //	existing_client.go  a Source that uses the client of a command
 //	cluster.go          topics with their configs, offsets and sizes
 //	groups.go           groups and their committed offsets
+//	recreated.go        the implied offsets of groups whose topics were recreated
 //	group_settings.go   the configs of groups
 //	access.go           ACLs, users and quotas
 //	reader.go           fetching from one broker, in a fetch session

@@ -6,53 +6,77 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
+	"holdfast/internal/protocol/wire"
 )
 
-// Groups returns the source's groups with their offsets, and implements mirrorsvc.Source. It fails if any broker
-// does not list its groups, because those groups would silently not be migrated.
-func (s *Source) Groups(ctx context.Context, names []string, exact bool) ([]mirrorsource.Group, error) {
-	others, shares, err := s.listGroups(ctx)
-	if len(names) > 0 {
-		shares = slices.DeleteFunc(shares, func(name string) bool { return !slices.Contains(names, name) })
-		others = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(shares, name) })
+// Groups returns the source's groups with their offsets, and implements mirrorsvc.Source.
+func (s *Source) Groups(ctx context.Context, names []string, exact bool) (all mirrorsource.GroupList, _ error) {
+	q := kmsg.NewPtrListGroupsRequest()
+	q.UnknownTags.Set(wire.UnstartedGroupsTag, []byte{1})
+	// Leave time to read the offsets of the listed groups while a broker hangs.
+	short, cancel := context.WithTimeout(ctx, listTimeout)
+	defer cancel()
+	listed, err := listing.GroupsBy(short, s.client, q)
+	if err != nil {
+		return all, failure("ask the source for its groups", err)
 	}
-	var groups []mirrorsource.Group
-	if err == nil && len(others) > 0 {
-		groups, err = s.consumerGroups(ctx, others, exact)
+	mayLack := len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return listed.ByName[name].Group == "" })
+	if mayLack && listed.Missing != nil {
+		all.Missing = mirrorsource.Errorf(mirrorsource.GroupsUnlisted, "the source has not listed all of its groups: %v", listed.Missing)
+	} else if mayLack && listed.Unchecked != nil {
+		all.Unchecked = listed.Unchecked.Error()
+	}
+	if len(names) == 0 {
+		names = listed.Names()
+	}
+	var others, shares []string // The offsets of share groups are read with other requests.
+	for _, name := range names {
+		if listed.ByName[name].ProtocolType == "share" {
+			shares = append(shares, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	if len(others) > 0 {
+		all.Groups, err = s.consumerGroups(ctx, listed, others, exact)
 	}
 	if err != nil || len(shares) == 0 {
-		return groups, err
+		return all, err
 	}
 	sharing, err := s.shareGroups(ctx, shares, exact)
-	groups = append(groups, sharing...)
-	slices.SortFunc(groups, func(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) })
-	return groups, err
+	all.Groups = append(all.Groups, sharing...)
+	slices.SortFunc(all.Groups, func(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) })
+	return all, err
 }
 
-func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool) ([]mirrorsource.Group, error) {
+// listTimeout limits the wait for a list of groups.
+const listTimeout = 8 * time.Second
+
+func (s *Source) consumerGroups(ctx context.Context, listed listing.GroupList, names []string, exact bool) ([]mirrorsource.Group, error) {
 	groups := map[string]*mirrorsource.Group{}
 	q := kmsg.NewPtrOffsetFetchRequest()
 	q.RequireStable = exact
 	for _, name := range names {
 		groups[name] = &mirrorsource.Group{Name: name,
 			Error: mirrorsource.Errorf(mirrorsource.Failed, "the source has not told its offsets")}
-		g := kmsg.NewOffsetFetchRequestGroup()
-		g.Group = name
-		q.Groups = append(q.Groups, g)
+		q.Groups = append(q.Groups, listing.WithUnstarted(name))
 	}
 	// Read the members before the offsets. A consumer that commits and leaves in between is then seen as a member,
 	// instead of as an empty group with an outdated offset.
 	if exact {
-		if err := s.countMembers(ctx, groups); err != nil {
+		if err := s.countMembers(ctx, listed, groups); err != nil {
 			return nil, err
 		}
 	}
+	recreated := map[*mirrorsource.Group]listing.Unstarted{}
 	for _, shard := range s.client.RequestSharded(ctx, q) {
 		if code, refused := errors.AsType[*kerr.Error](shard.Err); shard.Err != nil && (!refused || code != kerr.GroupAuthorizationFailed) {
 			return nil, failure("ask the source for the offsets of groups", shard.Err)
@@ -61,9 +85,13 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 			for _, g := range answer.Groups {
 				if into := groups[g.Group]; into != nil {
 					takeCommits(into, g)
+					recreated[into] = recreatedTopics(into, &g)
 				}
 			}
 		}
+	}
+	if err := s.addImpliedOffsets(ctx, recreated); err != nil {
+		return nil, err
 	}
 	var list []mirrorsource.Group
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
@@ -105,58 +133,23 @@ func takeCommits(into *mirrorsource.Group, g kmsg.OffsetFetchResponseGroup) {
 	}
 }
 
-// listGroups returns the names of the source's groups. Share groups are returned separately, because their offsets
-// are read with other requests.
-func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ error) {
-	const what = "ask the source for its groups"
-	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
-		if shard.Err != nil {
-			return nil, nil, failure(what, shard.Err)
-		}
-		answer := shard.Resp.(*kmsg.ListGroupsResponse)
-		if err := refusal(what, answer.ErrorCode); err != nil {
-			return nil, nil, err
-		}
-		for _, g := range answer.Groups {
-			if g.ProtocolType == "share" {
-				shares = append(shares, g.Group)
-			} else {
-				names = append(names, g.Group)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), shares, nil
-}
-
 // countMembers sets the member count and subscriptions of the groups. Only classic groups get an exact count. Any
 // other group counts as having one member unless its state is Empty or Dead.
-func (s *Source) countMembers(ctx context.Context, groups map[string]*mirrorsource.Group) error {
+func (s *Source) countMembers(ctx context.Context, listed listing.GroupList, groups map[string]*mirrorsource.Group) error {
 	const what = "ask the source for the members of groups"
 	var newer []string // non-empty groups that use the consumer protocol (KIP-848)
-	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
-		if shard.Err != nil {
-			return failure(what, shard.Err)
+	for name, into := range groups {
+		g := listed.ByName[name]
+		into.Streams = strings.EqualFold(g.GroupType, "streams")
+		if slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
+			continue
 		}
-		answer := shard.Resp.(*kmsg.ListGroupsResponse)
-		if err := refusal(what, answer.ErrorCode); err != nil {
-			return err
-		}
-		for _, g := range answer.Groups {
-			into := groups[g.Group]
-			if into == nil {
-				continue
-			}
-			into.Streams = strings.EqualFold(g.GroupType, "streams")
-			if slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
-				continue
-			}
-			into.Members = 1
-			if strings.EqualFold(g.GroupType, "consumer") {
-				newer = append(newer, g.Group)
-			}
+		into.Members = 1
+		if strings.EqualFold(g.GroupType, "consumer") {
+			newer = append(newer, name)
 		}
 	}
+	slices.Sort(newer)
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups = slices.Sorted(maps.Keys(groups))
 	for _, shard := range s.client.RequestSharded(ctx, q) {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/protocol/listing"
 )
 
 // Writers returns the producers that the source remembers for each topic. A topic gets an Error if any of its
@@ -58,12 +59,9 @@ func (s *Source) Writers(ctx context.Context, topics map[string]int) map[string]
 // transactionalIDs returns the transactional ids that the source lists, keyed by producer id.
 func (s *Source) transactionalIDs(ctx context.Context) map[int64]string {
 	names := map[int64]string{}
-	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListTransactionsRequest()) {
-		if answer, ok := shard.Resp.(*kmsg.ListTransactionsResponse); ok {
-			for _, x := range answer.TransactionStates {
-				names[x.ProducerID] = x.TransactionalID
-			}
-		}
+	listed, _ := listing.Transactions(ctx, s.client, nil, nil) // A producer that is not listed counts as unnamed.
+	for id, producer := range listed.Producers {
+		names[producer] = id
 	}
 	return names
 }

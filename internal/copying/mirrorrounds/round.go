@@ -63,6 +63,7 @@ type Round struct {
 	seen           map[kafka.TopicIDPartition]*partitionWait
 	listed         []mirrorcall.Note
 	limited        []mirrorcall.Note
+	unlisted       *mirrorsource.Error // why some of the source's groups may be missing from `groups`
 	// unchecked holds, per partition, the first offset of local records that could not be compared with the source,
 	// and that the source may never have had.
 	unchecked map[kafka.TopicIDPartition]kafka.Offset
@@ -121,6 +122,10 @@ func (r *Round) Lower(now []mirrorsource.Group) {
 
 // SetOffsets finishes the ReadOffsets step with the source's groups and their committed offsets.
 func (r *Round) SetOffsets(groups []mirrorsource.Group) { r.groups, r.step = groups, FollowTopics }
+
+// NoteUnlisted records why the source's list of groups was incomplete, unless `why` is nil. The round still copies the groups
+// that were listed.
+func (r *Round) NoteUnlisted(why *mirrorsource.Error) { r.unlisted = cmp.Or(r.unlisted, why) }
 
 // SetTopics finishes the FollowTopics step with the mirrors whose topics exist at the source.
 func (r *Round) SetTopics(topics []Topic) { r.topics, r.step = topics, ReadEnds }
@@ -288,7 +293,12 @@ func (r *Round) withStarts(g mirrorsource.Group, ids map[string]kafka.TopicID) [
 }
 
 // Listed returns the partitions and groups that the round has not copied completely.
-func (r *Round) Listed() []mirrorcall.Note { return r.listed }
+func (r *Round) Listed() []mirrorcall.Note {
+	if r.unlisted == nil {
+		return r.listed
+	}
+	return append(slices.Clip(r.listed), mirrorcall.Note{Topic: kafka.OffsetsTopic, Partition: -1, Error: *r.unlisted})
+}
 
 func (r *Round) limit(group string, c mirrorsource.Commit, id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
 	// List the group as left out, because after a failover it would repeat more records than the replication lag

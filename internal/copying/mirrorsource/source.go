@@ -35,7 +35,9 @@ const (
 	// NameTaken means that a standby's pattern matches a source topic whose name is used by another local topic.
 	NameTaken  Cause = "name-taken"
 	HasMembers Cause = "has-members"
-	Failed     Cause = "failed" // any other error
+	// GroupsUnlisted means that the source's list of groups is incomplete, because a coordinator is down or is changing.
+	GroupsUnlisted Cause = "groups-unlisted"
+	Failed         Cause = "failed" // any other error
 )
 
 // Error is an error that carries a Cause.
@@ -132,6 +134,23 @@ type Group struct {
 	// Pending holds the topics in which an open transaction has pending offsets of the group. If Pending is not
 	// empty, Error refers only to these topics.
 	Pending []string `json:"pending,omitzero"`
+}
+
+// GroupList holds groups of a source, sorted by name, and says whether any may be missing.
+type GroupList struct {
+	Groups []Group
+	// Missing has the cause GroupsUnlisted if some coordinators have not listed their groups.
+	Missing *Error
+	// Unchecked says why it is unknown whether all coordinators have. It is empty if that is known.
+	Unchecked string
+}
+
+// Complete returns the groups, or an error if some are known to be missing.
+func (l GroupList) Complete() ([]Group, error) {
+	if l.Missing != nil {
+		return nil, l.Missing
+	}
+	return l.Groups, nil
 }
 
 // GroupSettings holds the config overrides of one group.

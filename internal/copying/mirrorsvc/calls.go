@@ -143,7 +143,11 @@ func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, su
 	case mirrorcall.GetOffsets:
 		a.Offsets, err = from.Offsets(ctx, call.Mark, counts)
 	case mirrorcall.GetGroups:
-		a.Groups, err = from.Groups(ctx, call.Groups, true)
+		var listed mirrorsource.GroupList
+		if listed, err = from.Groups(ctx, call.Groups, true); err == nil {
+			a.GroupsUnchecked = listed.Unchecked
+			a.Groups, err = listed.Complete()
+		}
 	case mirrorcall.GetSizes:
 		a.Sizes, err = from.Sizes(ctx, counts)
 	case mirrorcall.GetProducers:

@@ -115,7 +115,7 @@ func (s *Service) groupOffsetsHere(ctx context.Context, call mirrorcall.Call) (l
 			return nil, err
 		}
 		for _, x := range committed {
-			if t := topics[x.TopicID]; t != nil && x.Offset >= 0 {
+			if t := topics[x.TopicID]; t != nil && x.Offset >= 0 && !x.Unstarted {
 				list = append(list, groupOffsetOf(t, x))
 			}
 		}

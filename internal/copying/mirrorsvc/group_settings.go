@@ -85,9 +85,16 @@ func (k *linkController) followSettings(ctx context.Context, from Source, all []
 // group subscriptions and retention.groups entries.
 func (s *Service) copyMigratedSettings(ctx context.Context, from Source, call mirrorcall.Call,
 	submit Submit) ([]mirrorcall.SettingsResult, error) {
-	all, err := from.Groups(ctx, nil, false)
+	listed, err := from.Groups(ctx, nil, false)
 	if err != nil {
 		return nil, err
+	}
+	all := listed.Groups
+	isUnlisted := func(name string) bool {
+		return !slices.ContainsFunc(all, func(g mirrorsource.Group) bool { return g.Name == name })
+	}
+	if listed.Missing != nil && (call.All || slices.ContainsFunc(call.Groups, isUnlisted)) {
+		return nil, listed.Missing
 	}
 	x := s.newGroupSettingsCopier(ctx, from, call.Link, submit, all)
 	x.dryRun = call.DryRun

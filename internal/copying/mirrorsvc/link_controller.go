@@ -221,8 +221,9 @@ func (k *linkController) readOffsets(ctx context.Context, from Source, r *mirror
 	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
 	r.Begin(k.s.o.Clock.Now())
-	groups, err := from.Groups(ctx, nil, false)
-	r.SetOffsets(groups)
+	listed, err := from.Groups(ctx, nil, false)
+	r.SetOffsets(listed.Groups)
+	r.NoteUnlisted(listed.Missing)
 	return err
 }
 
@@ -232,8 +233,9 @@ func (k *linkController) readOffsetsAgain(ctx context.Context, from Source, r *m
 	}
 	ctx, cancel := k.s.withTimeout(ctx)
 	defer cancel()
-	groups, err := from.Groups(ctx, nil, false)
-	r.Lower(groups)
+	listed, err := from.Groups(ctx, nil, false)
+	r.Lower(listed.Groups)
+	r.NoteUnlisted(listed.Missing)
 	return err
 }
 

@@ -32,7 +32,7 @@ type Source interface {
 	Offsets(ctx context.Context, mark mirrorsource.OffsetKind, topics map[string]int) (mirrorsource.Offsets, error)
 	// Groups returns the named groups with their committed offsets, or all groups if names is empty. If exact is
 	// true, it also reports the groups' members, and only stable offsets, which no open transaction is changing.
-	Groups(ctx context.Context, names []string, exact bool) ([]mirrorsource.Group, error)
+	Groups(ctx context.Context, names []string, exact bool) (mirrorsource.GroupList, error)
 	// GroupsWithSettings returns the names of the groups that have config overrides, whether or not those groups
 	// exist.
 	GroupsWithSettings(ctx context.Context) ([]string, error)

@@ -212,7 +212,7 @@ func groupsOf(point *archivestore.ChosenPoint, x restoreProgress, isElsewhere bo
 	shareTopicsOf := shareTopicsFunc(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := mirrorsource.Group{Name: g.Name}
-		for _, c := range g.Commits {
+		for _, c := range withUnstarted(g, topics) {
 			name, t := x.localNames[kafka.TopicID(c.Topic)], topics[kafka.TopicID(c.Topic)]
 			if name == "" || t == nil || c.Offset < 0 || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
 				continue

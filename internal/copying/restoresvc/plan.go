@@ -79,6 +79,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.countGroups()
+	p.warnOfUnstarted()
 	access, err := p.listAccess()
 	if err != nil {
 		return nil, err

@@ -5,11 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
-	"holdfast/internal/platform/units"
 )
 
 // groupsMax is the maximum number of groups in one report.
@@ -22,7 +19,7 @@ func (s Source) fetchGroups(ctx context.Context, t topic) (stages []Stage) {
 	if !t.seesCluster {
 		rest.noteUnknown("whether there are groups that this user may not see: %v", errNoPermission)
 	}
-	for piece := range s.lags().LagsInBatches(ctx, s.listGroups(ctx, t, &rest)) {
+	for piece := range s.lags().LagsInBatches(ctx, s.listGroups(ctx, &rest)) {
 		gapErrs := map[string]error{}
 		for _, gap := range s.lags().FindMissed(ctx, piece) {
 			gapErrs[gap.Group] = gap.Err
@@ -56,23 +53,14 @@ func (s Source) fetchGroups(ctx context.Context, t topic) (stages []Stage) {
 
 // listGroups returns the names of all groups, including groups of which only a record of missed offsets remains. It
 // adds to `rest` the reasons why the list may be incomplete.
-func (s Source) listGroups(ctx context.Context, t topic, rest *Stage) []string {
-	listed, silent, listErr := s.lags().ListWithoutLag(ctx, ops.TimeoutOverhead)
-	for _, shard := range silent {
-		rest.noteUnknown("the groups of broker %d: %v", shard.Broker.NodeID, shard.Err)
+func (s Source) listGroups(ctx context.Context, rest *Stage) []string {
+	listed, coverage, listErr := s.lags().ListNames(ctx, ops.TimeoutOverhead)
+	for _, x := range coverage.Silent {
+		rest.noteUnknown("the groups of broker %d: %v", x.Broker, x.Err)
 	}
 	withGaps, gapsErr := s.lags().WithMissed(ctx)
-	if err := cmp.Or(listErr, gapsErr); err != nil {
+	if err := cmp.Or(listErr, coverage.Doubt(), gapsErr); err != nil {
 		rest.noteUnknown("not all groups were listed: %v", err)
-	}
-	if t.seesCluster {
-		switch leaderless, err := lag.UncoordinatedOrRefused(ctx, kadm.NewClient(s.Conn.Client)); {
-		case err != nil:
-			rest.noteUnknown("whether every group has a coordinator: %v", err)
-		case leaderless > 0:
-			rest.noteUnknown("groups without a coordinator are missing: __consumer_offsets has %s without a leader",
-				units.Plural(leaderless, "partition"))
-		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append(lag.Names(listed), withGaps...))))
 }

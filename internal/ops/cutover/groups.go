@@ -8,14 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // GroupMigration is the plan or the result of copying one group's committed offsets to this cluster.
@@ -330,13 +329,13 @@ func (l Link) MigrateGroups(ctx context.Context, planned []GroupMigration) ([]Gr
 func (l Link) activeHere(ctx context.Context) (map[string]bool, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.RequestTimeout)
 	defer cancel()
-	listed, err := kadm.NewClient(l.Conn.Client).ListGroups(ctx)
-	if err != nil {
+	listed, err := listing.Groups(ctx, l.Conn.Client)
+	if err = cmp.Or(err, listed.Missing); err != nil {
 		return nil, fmt.Errorf("list the groups of %s: %w", l.Conn.Target, err)
 	}
 	active := map[string]bool{}
-	for name, g := range listed {
-		active[name] = g.State != "Empty" && g.State != "Dead"
+	for name, g := range listed.ByName {
+		active[name] = g.GroupState != "Empty" && g.GroupState != "Dead"
 	}
 	return active, nil
 }

@@ -70,6 +70,8 @@ type PromotionPlan struct {
 	Unskipped []string         `json:"unskipped,omitzero"`
 	Obstacles []Obstacle       `json:"obstacles,omitzero"`
 	Groups    []GroupMigration `json:"groups,omitzero"`
+	// GroupsUnchecked says why it is unknown whether the source has listed all of its groups.
+	GroupsUnchecked string `json:"groups_unchecked,omitzero"`
 	// Redeliveries says which jobs the share groups get here although they would not get them at the source.
 	Redeliveries []mirrorsource.Redelivery `json:"redeliveries,omitzero"`
 	// Failback says what will make a failback of the topics impossible.
@@ -222,6 +224,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	} else {
 		p.Partial.Groups = slices.DeleteFunc(p.Partial.Groups, func(x AffectedGroup) bool { return len(x.Others) == 0 })
 	}
+	p.GroupsUnchecked = p.snapshot.unchecked
 	p.Unmirrored = sampleOf(unmirrored(p.snapshot.cluster, p.scope.status))
 	p.Losses, p.Failback = lossesOf(p.scope.topics), windowAtPromotion(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.promotedTopics(r), mirrorcall.Never

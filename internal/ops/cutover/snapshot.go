@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ type sourceSnapshot struct {
 	cluster      mirrorsource.Cluster
 	settings     map[string]map[string]string
 	groups       []mirrorsource.Group
+	unchecked    string // why it is unknown whether `groups` has all groups
 	starts, ends mirrorsource.Offsets
 	inputs       mirrorsource.Offsets // end offsets of the topics that stay mirrors, which keep growing
 	at           time.Time            // when the last reply arrived
@@ -28,7 +30,7 @@ func (l Link) snapshotSource(ctx context.Context, topics []string, inputs ...str
 	if s.starts, err = l.offsets(ctx, topics, mirrorsource.Start); err != nil {
 		return s, err
 	}
-	if s.groups, err = l.groups(ctx, nil); err != nil {
+	if s.groups, s.unchecked, err = l.listGroups(ctx, nil); err != nil {
 		return s, err
 	}
 	if s.ends, err = l.offsets(ctx, slices.Concat(topics, inputs), mirrorsource.End); err != nil {
@@ -78,13 +80,27 @@ func (l Link) offsets(ctx context.Context, topics []string, mark mirrorsource.Of
 const groupTries = 10
 
 // groups returns the named groups of the source, or all groups if names is empty, sorted by name.
-func (l Link) groups(ctx context.Context, names []string) (all []mirrorsource.Group, _ error) {
+func (l Link) groups(ctx context.Context, names []string) ([]mirrorsource.Group, error) {
+	all, unchecked, err := l.listGroups(ctx, names)
+	if unchecked != "" && len(names) == 0 {
+		l.progressf("warning: %s", UncheckedGroupsText(unchecked))
+	}
+	return all, err
+}
+
+// UncheckedGroupsText returns the warning for a list of the source's groups that could not be checked for the reason `why`.
+func UncheckedGroupsText(why string) string {
+	return "groups may be missing, because " + why + ". Check that no broker of the source is down"
+}
+
+// listGroups is like groups, but returns why the list could not be checked instead of warning of it.
+func (l Link) listGroups(ctx context.Context, names []string) (all []mirrorsource.Group, unchecked string, _ error) {
 	for try := 1; ; try++ {
 		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroups, Groups: names})
 		if err != nil {
-			return nil, err
+			return nil, "", err
 		}
-		names = nil
+		names, unchecked = nil, cmp.Or(unchecked, a.GroupsUnchecked)
 		for _, g := range a.Groups {
 			if g.Error != nil && g.Error.Cause != mirrorsource.Forbidden && try < groupTries {
 				names = append(names, g.Name)
@@ -94,7 +110,7 @@ func (l Link) groups(ctx context.Context, names []string) (all []mirrorsource.Gr
 		}
 		if len(names) == 0 {
 			slices.SortFunc(all, byName)
-			return all, nil
+			return all, unchecked, nil
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -19,6 +20,7 @@ import (
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // groupCollector collects the committed offsets of groups and the retention facts about their partitions. A
@@ -138,26 +140,24 @@ func (r *groupCollector) dropUnanswered(ctx context.Context, what string, answer
 
 func (r *groupCollector) addCommitted(ctx context.Context, source lag.Source) {
 	adm := kadm.NewClient(r.cl)
-	groups, err := adm.ListGroups(ctx)
-	if err != nil {
+	listed, err := listing.Groups(ctx, r.cl)
+	if err = cmp.Or(err, listed.Doubt()); err != nil {
 		r.unknown("not all groups were listed: %v", err)
 	}
-	if leaderless, err := lag.Uncoordinated(ctx, adm); err != nil || leaderless > 0 {
-		r.unknown("not all groups were listed: partitions of %s have no leader, or were not described", kafka.OffsetsTopic)
-	}
+	groups := listed.ByName
 	if len(groups) == 0 {
 		return
 	}
 	var silent, sharing []string
-	fetched := adm.FetchManyOffsets(ctx, groups.Groups()...)
-	for _, name := range groups.Groups() {
+	fetched := adm.FetchManyOffsets(ctx, listed.Names()...)
+	for _, name := range listed.Names() {
 		g, answered := fetched[name]
 		if groups[name].ProtocolType == lag.Share && len(g.Fetched) == 0 {
 			sharing = append(sharing, name)
 			continue
 		}
 		hasFailed := !answered || g.Err != nil && !isGone(g.Err)
-		r.withMembers[name] = groups[name].State != "Empty"
+		r.withMembers[name] = groups[name].GroupState != "Empty"
 		g.Fetched.Each(func(o kadm.OffsetResponse) {
 			hasFailed = hasFailed || o.Err != nil && !isGone(o.Err)
 			if o.Err == nil {

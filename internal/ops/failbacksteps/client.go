@@ -102,14 +102,20 @@ func (s clusterClient) offsets(ctx context.Context, mark mirrorsource.OffsetKind
 	return all, err
 }
 
-func (s clusterClient) groups(ctx context.Context) ([]mirrorsource.Group, error) {
+// groups returns all groups, or fails if some are known to be missing. `unchecked` says why that is unknown.
+func (s clusterClient) groups(ctx context.Context) (_ []mirrorsource.Group, unchecked string, _ error) {
 	all, err := queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) ([]mirrorsource.Group, error) {
-		return r.Groups(ctx, nil, true)
+		listed, err := r.Groups(ctx, nil, true)
+		if err != nil {
+			return nil, err
+		}
+		unchecked = listed.Unchecked
+		return listed.Complete()
 	})
 	for i := range all {
 		all[i].Error = s.reworded(all[i].Error)
 	}
-	return all, err
+	return all, unchecked, err
 }
 
 // topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not

@@ -149,6 +149,9 @@ func (d *differences) compareGroups(p *Plan) {
 			outdated = append(outdated, g.Name)
 		}
 	}
+	if why := cmp.Or(s.there.groupsUnchecked, s.here.groupsUnchecked); why != "" {
+		*d = append(*d, Difference{About: "groups", Text: "some may be missing from this plan, because " + why})
+	}
 	d.add("groups", "these have no offsets in the topics that fail back, and stay here", staying)
 	d.add("groups", "these have no offsets here in a topic that fails back, and keep their old offsets at the source", outdated)
 }

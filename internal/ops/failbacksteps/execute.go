@@ -248,7 +248,7 @@ func (w Failback) finish(ctx context.Context, p *Plan) error {
 func (w Failback) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 	then := &p.snapshot
 	err := w.retry(ctx, func() error {
-		here, err := w.here().groups(ctx)
+		here, _, err := w.here().groups(ctx)
 		if err != nil {
 			return err
 		}

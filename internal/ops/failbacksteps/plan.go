@@ -229,10 +229,10 @@ func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	if hidden != nil {
 		return hidden
 	}
-	if s.here.groups, err = w.here().groups(ctx); err != nil {
+	if s.here.groups, s.here.groupsUnchecked, err = w.here().groups(ctx); err != nil {
 		return err
 	}
-	if s.there.groups, err = w.there().groups(ctx); err != nil {
+	if s.there.groups, s.there.groupsUnchecked, err = w.there().groups(ctx); err != nil {
 		return err
 	}
 	groups.Here, groups.There, groups.Named = s.here.groups, s.there.groups, w.Groups

@@ -42,6 +42,8 @@ type clusterView struct {
 	cluster      mirrorsource.Cluster
 	starts, ends mirrorsource.Offsets
 	groups       []mirrorsource.Group
+	// groupsUnchecked says why it is unknown whether `groups` has all groups.
+	groupsUnchecked string
 }
 
 // promoted returns the link's status and the selected topics that have been promoted, including those already

@@ -5,88 +5,60 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/listing"
 )
 
-// A group whose members subscribe to a topic begins at the log start of a partition that was added after the group's
-// first commit in the topic. The coordinator says so only in its response to an OffsetFetch that names the partition.
+// AddUnstarted finds the partitions in which the groups have no offset, and in which their members would begin at the log start.
+// It gives each such partition an entry with the offset -1 in `committed`, and sets the error of a group for which they are unknown.
+func AddUnstarted(ctx context.Context, cl listing.Client, committed kadm.FetchOffsetsResponses) map[string]listing.Unstarted {
+	var answered []string
+	for _, name := range slices.Sorted(maps.Keys(committed)) {
+		if committed[name].Err == nil {
+			answered = append(answered, name)
+		}
+	}
+	unstarted, failed := listing.FetchUnstarted(ctx, cl, answered)
+	for _, name := range answered {
+		r := committed[name]
+		r.Err = failed[name]
+		for topic, partitions := range unstarted[name] {
+			for _, p := range partitions {
+				if _, has := r.Fetched.Lookup(topic, p); !has {
+					r.Fetched.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic, Partition: p, At: -1, LeaderEpoch: -1}})
+				}
+			}
+		}
+		committed[name] = r
+	}
+	return unstarted
+}
 
-// findAddedLags sets the lag of the partitions in which a group has committed nothing, but in which its coordinator
-// lets the members begin at the log start. If the request fails, those lags stay unknown.
-func (s Source) findAddedLags(ctx context.Context, list []Group) {
-	q, asked := kmsg.NewPtrOffsetFetchRequest(), map[string]*Group{}
-	for i := range list {
-		if topics := list[i].uncommitted(); len(topics) > 0 && asked[list[i].Group] == nil {
-			g := kmsg.NewOffsetFetchRequestGroup()
-			g.Group, g.Topics = list[i].Group, topics
-			q.Groups, asked[g.Group] = append(q.Groups, g), &list[i]
-		}
-	}
-	if len(asked) == 0 {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
-	defer cancel()
-	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
-		answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse)
-		if !ok || shard.Err != nil {
-			continue
-		}
-		for _, g := range answer.Groups {
-			if asked[g.Group] != nil && g.ErrorCode == 0 {
-				asked[g.Group].applyStarts(g.Topics)
+// beginAtStarts counts all records of the unstarted partitions as the group's lag.
+func (g *Group) beginAtStarts(unstarted listing.Unstarted) {
+	for topic, partitions := range unstarted {
+		for _, number := range partitions {
+			i, found := slices.BinarySearchFunc(g.Offsets, PartitionLag{TopicPartition: TopicPartition{topic, number}}, byPartition)
+			if !found {
+				continue
+			}
+			if p := &g.Offsets[i]; p.Committed < 0 && p.Error == "" && p.End > 0 && p.Start >= 0 {
+				p.Lag = max(0, p.End-p.Start)
 			}
 		}
 	}
-}
-
-// uncommitted returns, in the form of an OffsetFetch request, the partitions that have had records but no commit of
-// the group, in topics in which the group has other commits. It returns nothing for a group without members.
-func (g *Group) uncommitted() (topics []kmsg.OffsetFetchRequestGroupTopic) {
-	if len(g.Members) == 0 || g.IsShare() {
-		return nil
+	if len(unstarted) > 0 {
+		g.sumUp()
 	}
-	hasCommit := map[string]bool{}
-	for _, p := range g.Offsets {
-		hasCommit[p.Topic] = hasCommit[p.Topic] || p.Committed >= 0
-	}
-	for _, p := range g.Offsets {
-		if !hasCommit[p.Topic] || p.Committed >= 0 || p.Error != "" || p.End <= 0 || p.Start < 0 {
-			continue
-		}
-		if len(topics) == 0 || topics[len(topics)-1].Topic != p.Topic {
-			topics = append(topics, kmsg.OffsetFetchRequestGroupTopic{Topic: p.Topic, TopicID: p.route.TopicID})
-		}
-		last := &topics[len(topics)-1]
-		last.Partitions = append(last.Partitions, p.Partition)
-	}
-	return topics
-}
-
-// applyStarts computes the lags of uncommitted partitions from the offsets at which the coordinator lets the members
-// begin.
-func (g *Group) applyStarts(topics []kmsg.OffsetFetchResponseGroupTopic) {
-	names := map[[16]byte]string{} // OffsetFetch names topics only by their ids from version 10 on.
-	for _, p := range g.Offsets {
-		names[p.route.TopicID] = p.Topic
-	}
-	for _, t := range topics {
-		for _, told := range t.Partitions {
-			at := PartitionLag{TopicPartition: TopicPartition{cmp.Or(t.Topic, names[t.TopicID]), told.Partition}}
-			i, found := slices.BinarySearchFunc(g.Offsets, at, byPartition)
-			if found && told.ErrorCode == 0 && told.Offset >= 0 && g.Offsets[i].Committed < 0 {
-				g.Offsets[i].Lag = max(0, g.Offsets[i].End-told.Offset)
-			}
-		}
-	}
-	g.sumUp()
 }
 
 // SkipCause says why a group may skip the first records of a partition that is added to a topic.
@@ -111,8 +83,9 @@ type Unprotected struct {
 func (s Source) FindUnprotected(ctx context.Context, topics []string) (list []Unprotected, unknown error) {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	listed, unknown := s.admin().ListGroups(ctx) // A partial result is used even if there is an error.
-	names := slices.DeleteFunc(listed.Groups(), func(name string) bool { return listed[name].ProtocolType == Share })
+	listed, unknown := listing.Groups(ctx, s.Conn.Client)
+	unknown = cmp.Or(unknown, listed.Missing)
+	names := slices.DeleteFunc(listed.Names(), func(name string) bool { return listed.ByName[name].ProtocolType == Share })
 	if len(names) == 0 {
 		return nil, explainTimeout(unknown)
 	}

@@ -150,23 +150,3 @@ func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state strin
 	}
 	return list[0].State, gaps
 }
-
-// nonClassicTypes returns the type of each KIP-848 group and share group by name, as far as the brokers report it.
-// The types are checked here too, because a broker that is too old for the type filter lists all its groups.
-func (s Source) nonClassicTypes(ctx context.Context) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
-	defer cancel()
-	q := kmsg.NewPtrListGroupsRequest()
-	q.TypesFilter = []string{Consumer, Share}
-	found := map[string]string{}
-	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
-		if answer, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && shard.Err == nil {
-			for _, g := range answer.Groups {
-				if kind := strings.ToLower(g.GroupType); slices.Contains(q.TypesFilter, kind) {
-					found[g.Group] = kind
-				}
-			}
-		}
-	}
-	return found
-}

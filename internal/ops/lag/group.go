@@ -312,7 +312,7 @@ func (g *Group) sumUp() {
 		switch {
 		case p.Lag == 0:
 			p.StableLag, p.BehindMs = 0, 0
-		case p.Lag > 0 && p.Stable >= 0 && p.Committed < 0: // The group begins at the log start of an added partition.
+		case p.Lag > 0 && p.Stable >= 0 && p.Committed < 0: // The group begins at the log start.
 			p.StableLag = max(0, p.Lag-max(0, p.End-p.Stable))
 		case p.Lag > 0 && p.Stable >= 0:
 			p.StableLag = min(max(0, p.Stable-p.Committed), p.Lag)

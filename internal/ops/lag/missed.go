@@ -1,6 +1,7 @@
 package lag
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/listing"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -93,23 +95,10 @@ func (s Source) WithMissed(ctx context.Context) (names []string, err error) {
 	defer cancel()
 	q := kmsg.NewPtrListGroupsRequest()
 	q.UnknownTags.Set(wire.MissedTag, []byte{1})
-	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
-		answer, ok := shard.Resp.(*kmsg.ListGroupsResponse)
-		if !ok || shard.Err != nil {
-			err = explainTimeout(shard.Err)
-			continue
-		}
-		if answer.ErrorCode != 0 {
-			err = kerr.ErrorForCode(answer.ErrorCode)
-		}
-		for _, g := range answer.Groups {
-			if g.GroupState == "" { // A broker that does not know the tag lists all its groups, and those entries have a state.
-				names = append(names, g.Group)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), err
+	listed, err := listing.GroupsBy(ctx, s.Conn.Client, q)
+	// A broker that does not know the tag lists all its groups, and those entries have a state.
+	names = slices.DeleteFunc(listed.Names(), func(name string) bool { return listed.ByName[name].GroupState != "" })
+	return names, explainTimeout(cmp.Or(err, listed.Missing))
 }
 
 // FindMissed sets Missed in groups that Lags has returned, and returns the lookups that failed. If a group was not

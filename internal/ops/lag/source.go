@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // Source queries a cluster for its groups and their lag.
@@ -41,16 +42,17 @@ func explainTimeout(err error) error {
 	return err
 }
 
-// List returns the groups in the given states, or all groups, sorted and with their lags in records. `silent` names
-// the brokers whose groups are missing because they did not respond within the timeout `listing`.
-func (s Source) List(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
-	if list, silent, err = s.ListWithoutLag(ctx, listing, states...); err != nil {
-		return nil, nil, err
+// List returns the groups in the given states, or all groups, sorted and with their lags in records. It waits for at most
+// `timeout` for their names.
+func (s Source) List(ctx context.Context, timeout time.Duration, states ...string) ([]Group, listing.Coverage, error) {
+	list, coverage, err := s.ListNames(ctx, timeout, states...)
+	if err != nil {
+		return nil, coverage, err
 	}
 	for i, g := range s.Lags(ctx, Names(list)) {
 		list[i] = g.WithListing(&list[i])
 	}
-	return list, silent, nil
+	return list, coverage, nil
 }
 
 // Names returns the names of the groups.
@@ -63,7 +65,7 @@ func Names(list []Group) []string {
 }
 
 // WithListing returns g, a result of Lags, with the state, protocol, coordinator and type from the group's
-// ListWithoutLag entry.
+// ListNames entry.
 func (g Group) WithListing(listed *Group) Group {
 	g.State, g.Protocol, g.Coordinator = listed.State, listed.Protocol, listed.Coordinator
 	if !g.IsShare() { // Keep the type Share, because the request for the group types may have failed.
@@ -72,45 +74,42 @@ func (g Group) WithListing(listed *Group) Group {
 	return g
 }
 
-// ListWithoutLag is like List, but fetches no members, offsets or lags. Every returned group therefore has Err set.
-func (s Source) ListWithoutLag(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError,
-	err error) {
-	var asking fanout.Group
-	var types map[string]string
-	asking.Go(func() { types = s.nonClassicTypes(ctx) })
-	short, cancel := context.WithTimeout(ctx, listing)
+// ListNames is like List, but fetches no members, offsets or lags. Every returned group therefore has Err set.
+func (s Source) ListNames(ctx context.Context, timeout time.Duration, states ...string) ([]Group, listing.Coverage, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	found, err := s.admin().ListGroups(short, states...)
-	asking.Wait()
-	if some, partly := errors.AsType[*kadm.ShardErrors](err); partly && !some.AllFailed {
-		silent = some.Errs
-	} else if err != nil {
-		return nil, nil, err
+	found, err := listing.Groups(ctx, s.Conn.Client, states...)
+	if err != nil {
+		return nil, found.Coverage, err
 	}
-	list = make([]Group, len(found))
-	for i, name := range found.Groups() {
+	list := make([]Group, len(found.ByName))
+	for i, name := range found.Names() {
 		list[i] = failedGroup(name, errNoAnswer)
-		g, listed := &list[i], found[name]
-		g.State, g.Protocol, g.Coordinator = listed.State, listed.ProtocolType, listed.Coordinator
-		g.Type = cmp.Or(types[g.Group], Classic)
+		g, listed := &list[i], found.ByName[name]
+		g.State, g.Protocol, g.Coordinator = listed.GroupState, listed.ProtocolType, listed.Coordinator
+		if kind := strings.ToLower(listed.GroupType); kind == Consumer || kind == Share {
+			g.Type = kind
+		}
 	}
-	return list, silent, nil
+	return list, found.Coverage, nil
 }
 
-// Uncoordinated counts the partitions of __consumer_offsets that have no leader. The groups of those partitions are
-// missing from ListGroups without any error. The count is 0 if the user may not describe that topic.
+// ListWithoutLag is like ListNames, but returns only the brokers that have not answered.
+func (s Source) ListWithoutLag(ctx context.Context, timeout time.Duration) (list []Group, silent []kadm.ShardError, err error) {
+	list, coverage, err := s.ListNames(ctx, timeout)
+	for _, x := range coverage.Silent {
+		silent = append(silent, kadm.ShardError{Err: x.Err, Broker: kadm.BrokerDetail{NodeID: x.Broker}})
+	}
+	return list, silent, err
+}
+
+// Uncoordinated counts the partitions of __consumer_offsets that have no leader. The count is 0 if the user may not describe
+// that topic.
 func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
-	partitions, err = UncoordinatedOrRefused(ctx, adm)
-	if _, hidden := errors.AsType[*kadm.AuthError](err); hidden {
+	m, err := adm.Metadata(ctx, kafka.OffsetsTopic)
+	if IsDenied(err) {
 		return 0, nil
 	}
-	return partitions, err
-}
-
-// UncoordinatedOrRefused is like Uncoordinated, but returns an error if the user may not describe
-// __consumer_offsets.
-func UncoordinatedOrRefused(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
-	m, err := adm.Metadata(ctx, kafka.OffsetsTopic)
 	for _, p := range m.Topics[kafka.OffsetsTopic].Partitions {
 		if p.Leader < 0 {
 			partitions++
@@ -126,6 +125,9 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	// end the whole description.
 	short, cancel := context.WithTimeout(ctx, s.Timeout)
 	committed := s.admin().FetchManyOffsets(short, names...)
+	cancel()
+	short, cancel = context.WithTimeout(ctx, s.Timeout)
+	unstarted := AddUnstarted(short, s.Conn.Client, committed)
 	cancel()
 	asOf := s.Conn.Clock.Now()
 	var answered []string
@@ -152,10 +154,10 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 			continue
 		}
 		list[i] = groupOf(d, committed[name].Fetched, m, asOf, topics.each)
+		list[i].beginAtStarts(unstarted[name])
 	}
 	s.confirmExpired(ctx, list)
 	s.findShares(ctx, list)
-	s.findAddedLags(ctx, list)
 	return list
 }
 

@@ -48,6 +48,8 @@ var fixes = map[mirrorsource.Cause]string{
 		"If their clients keep the source's registry, set mirror.link.LINK.schemas=none",
 	mirrorcall.SubjectsDiffer: "To follow the source's versions, delete the subject here permanently; its ids stay",
 
+	mirrorsource.GroupsUnlisted: "Start the source's brokers that are down, so that every group has a coordinator",
+
 	mirrorsource.AwaitsEviction: "It goes on after the next restore point was read back; `holdfast archive point` makes one now",
 
 	NotTiered: "Turn on backups here if they are off, and run `COMMAND`. " +

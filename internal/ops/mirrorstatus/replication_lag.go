@@ -69,8 +69,10 @@ func describeOmitted(s mirrorcall.Status) string {
 func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
 	stored := map[string]bool{}
 	for _, o := range s.Omitted {
-		if s.Pattern != "" {
-			notes, stored[o.Resource()] = append(notes, o.Note), true
+		stored[o.Resource()] = s.Pattern != ""
+		// A list of groups is incomplete during every election at the source.
+		if s.Pattern != "" && (o.Cause != mirrorsource.GroupsUnlisted || o.For >= mirrorcall.GracePeriod) {
+			notes = append(notes, o.Note)
 		}
 	}
 	if s.Controller != nil {

@@ -145,7 +145,7 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 		a.addUnknown(a.Expiry.Unknown)
 	}
 	if a.Expiry.Records > 0 {
-		a.addUnlistedGroups(ctx, conn, permissionsOf(ctx, conn))
+		a.addUnlistedGroups(permissionsOf(ctx, conn))
 	}
 }
 
@@ -274,7 +274,7 @@ func Expire(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Expiry
 		}
 	}
 	if e.Records > 0 {
-		found := unreadIn(ctx, adm, topicLoss{c.Topic, lost, c.Before.Waiting().Groups})
+		found := unreadIn(ctx, cl, topicLoss{c.Topic, lost, c.Before.Waiting().Groups})
 		e.Unread, e.Unknown = found.byTopic[c.Topic], cmp.Or(e.Unknown, found.unknown)
 	}
 	return e

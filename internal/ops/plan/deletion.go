@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // DeletionRequest asks for the deletion of topics.
@@ -89,13 +90,13 @@ func DeleteTopics(ctx context.Context, conn *ops.Conn, q DeletionRequest) (Delet
 	if slices.ContainsFunc(q.Topics, func(topic string) bool { return settings[topic].Values[config.DeadLettersKey] == "true" }) {
 		d.findDeadLetterGroups(ctx)
 	}
-	found := unreadIn(ctx, kadm.NewClient(conn.Client), losses...)
+	found := unreadIn(ctx, conn.Client, losses...)
 	for i, t := range d.Topics {
 		d.Topics[i].Unread = found.byTopic[t.Topic]
 	}
 	if d.MayHaveGroups = found.mayHaveOffsets; d.Records() > 0 {
-		d.addUnknown(found.unknown)
-		d.addUnlistedGroups(ctx, conn, may)
+		found.addGapsTo(&d.Gaps)
+		d.addUnlistedGroups(may)
 	}
 	return d, nil
 }
@@ -126,12 +127,12 @@ func (d Deletion) Records() (total int64) {
 
 // findDeadLetterGroups sets each topic's LettersOf. It finds only groups that the user may describe.
 func (d *Deletion) findDeadLetterGroups(ctx context.Context) {
+	groups, err := listGroups(ctx, d.conn.Client)
+	maps.DeleteFunc(groups.ByName, func(_ string, g listing.Group) bool { return g.ProtocolType != sharesettings.Type })
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	groups, err := kadm.NewClient(d.conn.Client).ListGroups(ctx) // A partial result is used even if there is an error.
-	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != sharesettings.Type })
 	writers := map[string][]string{}
-	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
+	for some := range slices.Chunk(groups.Names(), groupsAtOnce) {
 		for group, s := range sharesettings.SettingsOf(ctx, d.conn.Client, some...) {
 			writers[s.DeadLetterTopic], err = append(writers[s.DeadLetterTopic], group), cmp.Or(err, s.Err)
 		}

@@ -8,13 +8,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/position"
-	"holdfast/internal/platform/units"
-	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 )
 
 // lookupTimeout limits a request whose answer only informs a plan.
@@ -37,34 +36,25 @@ func (g *Gaps) addUnknown(err error) {
 	}
 }
 
-// Uncoordinated is like lag.Uncoordinated, but returns 0 for a user who may not describe the cluster. That user's
-// request would usually be logged as a denial.
-func Uncoordinated(ctx context.Context, conn *ops.Conn) (partitions int, err error) {
-	if permissionsOf(ctx, conn).lacks(kadm.OpDescribe) {
-		return 0, nil
-	}
-	return lag.Uncoordinated(ctx, kadm.NewClient(conn.Client))
-}
-
-// addUnlistedGroups records why ListGroups may have left out groups without an error.
-func (g *Gaps) addUnlistedGroups(ctx context.Context, conn *ops.Conn, may clusterPermissions) {
+// addUnlistedGroups records that the user may not see all groups.
+func (g *Gaps) addUnlistedGroups(may clusterPermissions) {
 	if may.unknown != nil {
 		g.addUnknown(fmt.Errorf("ask whether all groups can be seen: %w", may.unknown))
-		return
-	}
-	if may.lacks(kadm.OpDescribe) {
+	} else if may.lacks(kadm.OpDescribe) {
 		g.Unchecked = append(g.Unchecked, "any groups that you may not describe")
-		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+}
+
+// listGroups lists the groups for a plan. It has a timeout of its own, so that a broker that hangs does not
+// hide the offsets of the other groups. `unknown` says why groups are missing.
+func listGroups(ctx context.Context, cl *kgo.Client) (_ listing.GroupList, unknown error) {
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	n, err := lag.Uncoordinated(ctx, kadm.NewClient(conn.Client))
-	if err != nil {
-		g.addUnknown(position.InPartition(kafka.OffsetsTopic, -1, err))
-	} else if n > 0 {
-		g.addUnknown(fmt.Errorf("some groups cannot be asked what they have read: there is no leader for %s of %s",
-			units.Plural(n, "partition"), kafka.OffsetsTopic))
+	listed, err := listing.Groups(ctx, cl)
+	if err = cmp.Or(err, listed.Missing); err != nil {
+		return listed, fmt.Errorf("the list of groups: %w", err)
 	}
+	return listed, nil
 }
 
 // readSettings fetches the settings of the existing topics as far as the user may read them, and lists the others as

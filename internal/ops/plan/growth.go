@@ -83,7 +83,7 @@ func (g *Growth) findWarnings(ctx context.Context, details kadm.TopicDetails, pe
 		g.addUnknown(fmt.Errorf("not every group could be checked for whether it may skip the first records of the new partitions: %w",
 			unknown))
 	}
-	g.addUnlistedGroups(ctx, g.conn, permissionsOf(ctx, g.conn))
+	g.addUnlistedGroups(permissionsOf(ctx, g.conn))
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		if t.Total <= t.Now {

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/sharesettings"
+	"holdfast/internal/protocol/listing"
 )
 
 // Progress holds the committed offsets of a consumer group, or the start offsets and lags of a share group.
@@ -20,6 +24,13 @@ type Progress struct {
 	Err       error
 
 	shareOffsets kadm.ShareOffsets // shareOffsets is empty for a consumer group.
+	// unstarted holds the sorted partitions in which the group would begin at the log start. Committed has -1 for them.
+	unstarted listing.Unstarted
+}
+
+func (p Progress) isUnstarted(topic string, partition int32) bool {
+	_, found := slices.BinarySearch(p.unstarted[topic], partition)
+	return found
 }
 
 // IsShare reports whether the offsets belong to a share group.
@@ -49,7 +60,19 @@ func (p Progress) unfinished() (records int64) {
 // progressOf fetches the offsets of groups of any type, and returns an entry for each group. The entry of a group
 // that does not exist has no offsets and no Err.
 func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[string]Progress {
-	all, answers := map[string]Progress{}, adm.FetchManyOffsets(ctx, groups...)
+	return progressFrom(ctx, adm, groups, adm.FetchManyOffsets(ctx, groups...), nil)
+}
+
+// progressWithUnstarted is like progressOf, but also finds where the groups would begin at the log start.
+func progressWithUnstarted(ctx context.Context, cl *kgo.Client, groups ...string) map[string]Progress {
+	adm := kadm.NewClient(cl)
+	answers := adm.FetchManyOffsets(ctx, groups...)
+	return progressFrom(ctx, adm, groups, answers, lag.AddUnstarted(ctx, cl, answers))
+}
+
+func progressFrom(ctx context.Context, adm *kadm.Client, groups []string, answers kadm.FetchOffsetsResponses,
+	unstarted map[string]listing.Unstarted) map[string]Progress {
+	all := map[string]Progress{}
 	var without []string
 	for _, group := range groups {
 		r, answered := answers[group]
@@ -59,7 +82,7 @@ func progressOf(ctx context.Context, adm *kadm.Client, groups ...string) map[str
 		case errors.Is(r.Err, kerr.GroupIDNotFound), r.Err == nil && len(r.Fetched) == 0:
 			without = append(without, group)
 		}
-		all[group] = Progress{Committed: r.Fetched, Err: r.Err}
+		all[group] = Progress{Committed: r.Fetched, Err: r.Err, unstarted: unstarted[group]}
 	}
 	for group, r := range sharesettings.Offsets(ctx, adm, without...) {
 		all[group] = Progress{Committed: sharesettings.Committed(r.Offsets), Err: r.Err, shareOffsets: r.Offsets}

@@ -161,8 +161,8 @@ type topicLoss struct {
 	named      []string
 }
 
-// unreadBy counts the deleted records that a group has not read, in the partitions where it has a committed offset. A
-// group in retention.groups counts as reading every partition, even before its first commit.
+// unreadBy counts the deleted records that a group has not read, in the partitions where it has a committed offset or
+// would begin at the log start. A group in retention.groups counts as reading every partition, even before its first commit.
 func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
 	u, err := Unread{Group: group}, r.Err
 	readsAll := slices.Contains(t.named, group) && err == nil
@@ -171,7 +171,7 @@ func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
 	}
 	for p, l := range t.partitions {
 		c, committed := r.Committed.Lookup(t.topic, p)
-		if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
+		if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0 || r.isUnstarted(t.topic, p)) {
 			u.Records += r.unread(t.topic, p, l.likely, c.At)
 			u.Most += r.unread(t.topic, p, l.possible, c.At)
 		}
@@ -184,25 +184,30 @@ type unreadGroups struct {
 	byTopic        map[string][]Unread // Each list has the largest count first.
 	mayHaveOffsets bool                // mayHaveOffsets is false if no listed group has offsets in any of the topics.
 	unknown        error
+	unchecked      error // unchecked says why it is unknown whether all groups were listed.
+}
+
+func (g *unreadGroups) addGapsTo(gaps *Gaps) {
+	gaps.addUnknown(g.unknown)
+	if g.unchecked != nil {
+		gaps.Unchecked = append(gaps.Unchecked, "whether all groups were listed: "+g.unchecked.Error())
+	}
 }
 
 // unreadIn finds the groups that have not read the deleted records, among those that the user may describe. It fetches
 // the offsets of each group once, however many topics there are.
-func unreadIn(ctx context.Context, adm *kadm.Client, topics ...topicLoss) unreadGroups {
+func unreadIn(ctx context.Context, cl *kgo.Client, topics ...topicLoss) unreadGroups {
+	groups, err := listGroups(ctx, cl)
+	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil, unknown: err, unchecked: groups.Unchecked}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	groups, err := adm.ListGroups(ctx) // A partial result is used even if there is an error.
-	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil}
-	if err != nil {
-		found.unknown = fmt.Errorf("the list of groups: %w", err)
-	}
-	all := groups.Groups()
+	all := groups.Names()
 	for _, t := range topics {
 		all = append(all, t.named...)
 	}
 	slices.Sort(all)
 	for some := range slices.Chunk(slices.Compact(all), groupsAtOnce) {
-		for group, r := range progressOf(ctx, adm, some...) {
+		for group, r := range progressWithUnstarted(ctx, cl, some...) {
 			for _, t := range topics {
 				found.add(t, group, r)
 			}

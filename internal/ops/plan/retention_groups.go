@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
@@ -181,17 +182,15 @@ func (w RetentionWait) impactOfTrim(ctx context.Context, adm *kadm.Client, topic
 }
 
 // missingGroups returns the names for which no group exists. It returns nil unless every coordinator has responded.
-func missingGroups(ctx context.Context, adm *kadm.Client, names []string) []string {
+func missingGroups(ctx context.Context, cl *kgo.Client, names []string) []string {
 	if len(names) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
-	defer cancel()
-	groups, err := adm.ListGroups(ctx)
+	groups, err := listGroups(ctx, cl)
 	if err != nil {
 		return nil // `cluster health` warns of a nonexistent group later.
 	}
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, exists := groups[name]; return exists })
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, exists := groups.ByName[name]; return exists })
 }
 
 // GroupsText formats group ids as "group a" or "groups a, b".

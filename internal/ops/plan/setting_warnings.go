@@ -26,7 +26,7 @@ type SettingWarnings struct {
 
 // settingWarnings checks new values. `addedGroups` holds the names that are new in retention.groups.
 func settingWarnings(ctx context.Context, conn *ops.Conn, values map[string]*string, addedGroups []string) SettingWarnings {
-	w := SettingWarnings{Costs: costsOf(values), Missing: missingGroups(ctx, kadm.NewClient(conn.Client), addedGroups)}
+	w := SettingWarnings{Costs: costsOf(values), Missing: missingGroups(ctx, conn.Client, addedGroups)}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if key, _ := config.TopicKey(name); key.Ignored != "" {
 			w.Ignored = append(w.Ignored, key)

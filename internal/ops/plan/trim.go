@@ -100,10 +100,10 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 	if len(t.Impact.Unread) > 0 && !t.Waiting.Ends && !q.Force {
 		t.Refusal = failure.WithFix(fmt.Errorf("cannot trim: %s", t.ImpactText()), "Nothing was deleted. %s", trimPastGroups)
 	}
-	found := unreadIn(ctx, adm, topicLoss{q.Topic, lost, t.Waiting.Groups})
+	found := unreadIn(ctx, conn.Client, topicLoss{q.Topic, lost, t.Waiting.Groups})
 	t.Unread = found.byTopic[q.Topic]
-	t.addUnknown(found.unknown)
-	t.addUnlistedGroups(ctx, conn, permissionsOf(ctx, conn))
+	found.addGapsTo(&t.Gaps)
+	t.addUnlistedGroups(permissionsOf(ctx, conn))
 	return t, nil
 }
 

@@ -59,7 +59,7 @@ func (r *run) findSkipped(ctx context.Context, topic string, partitions int32) (
 	if r.plan.To != "" && len(r.groupStart.starts[topic]) == 0 {
 		r.report.StartUnknown = "the group has not read the topic of --to yet; its workers get the jobs only if they subscribe to it"
 		// A retry topic may be meant for another group.
-		if readers, _ := plan.ReadersOf(ctx, kadm.NewClient(r.Client), []string{topic}); len(readers[topic]) > 0 {
+		if readers, _ := plan.ReadersOf(ctx, r.Client, []string{topic}); len(readers[topic]) > 0 {
 			return nil, nil
 		}
 	}

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -121,7 +119,7 @@ func (p *Plan) findGroups(ctx context.Context) {
 	for _, t := range p.Topics {
 		names = append(names, t.Topic)
 	}
-	readers, unknown := plan.ReadersOf(ctx, kadm.NewClient(p.conn.Client), names)
+	readers, unknown := plan.ReadersOf(ctx, p.conn.Client, names)
 	if unknown != nil {
 		p.GroupsUnknown = unknown.Error()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,8 +13,8 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/listing"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
@@ -63,7 +64,7 @@ func (f *Findings) Lacks() []string {
 // Survey returns the cluster's unfinished transactions.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client) (*Findings, error) {
 	f := &Findings{}
-	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listIDs(ctx, adm, nil, Unfinished) })
+	return f.survey(ctx, a, adm, func() ([]string, error) { return f.listIDs(ctx, a, nil, Unfinished) })
 }
 
 // ListOptions selects which transactions List returns.
@@ -84,7 +85,7 @@ func List(ctx context.Context, a *ops.Conn, adm *kadm.Client, q ListOptions) (*F
 	}
 	f := &Findings{noReports: q.NoReports}
 	_, err := f.survey(ctx, a, adm, func() ([]string, error) {
-		ids, err := f.listIDs(ctx, adm, nil, states)
+		ids, err := f.listIDs(ctx, a, nil, states)
 		return slices.DeleteFunc(ids, func(id string) bool { return q.ID != "" && id != q.ID }), err
 	})
 	if err != nil {
@@ -105,7 +106,7 @@ func SurveyOf(ctx context.Context, a *ops.Conn, adm *kadm.Client, c Selector) (*
 		if c.ID != "" {
 			return []string{c.ID}, nil
 		}
-		return f.listIDs(ctx, adm, []int64{c.Producer}, nil)
+		return f.listIDs(ctx, a, []int64{c.Producer}, nil)
 	})
 	if err != nil {
 		return nil, err
@@ -147,15 +148,6 @@ func (f *Findings) survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, ch
 		return f, nil // The cluster has never had a transaction, and a request about one would create __transaction_state.
 	}
 	reports := f.reports(ctx, endpoints)
-	var offline []int32
-	for _, p := range coordinators.Partitions.Sorted() {
-		if p.Leader < 0 {
-			offline = append(offline, p.Partition)
-		}
-	}
-	if len(offline) > 0 {
-		f.noteMissing("there is no leader for %s of %s", units.Plural(len(offline), "partition"), kafka.TransactionsTopic)
-	}
 	ids, err := choose()
 	if err != nil {
 		return nil, err
@@ -199,9 +191,20 @@ func (f *Findings) notePartialFailure(err error) error {
 	return nil
 }
 
-func (f *Findings) listIDs(ctx context.Context, adm *kadm.Client, producers []int64, states []string) ([]string, error) {
-	listed, err := adm.ListTransactions(ctx, producers, states)
-	return listed.TransactionalIDs(), f.notePartialFailure(err)
+func (f *Findings) listIDs(ctx context.Context, a *ops.Conn, producers []int64, states []string) ([]string, error) {
+	listed, err := listing.Transactions(ctx, a.Client, producers, states)
+	for _, x := range listed.Silent {
+		f.noteMissing("a coordinator has not answered: %v", x.Err)
+	}
+	switch {
+	case err != nil && ctx.Err() == nil: // The leaders' reports may still show transactions.
+		f.noteMissing("a coordinator has not answered: %v", err)
+	case err != nil:
+		return nil, err
+	case listed.Missing != nil && len(listed.Silent) == 0:
+		f.noteMissing("%v", listed.Missing)
+	}
+	return slices.Sorted(maps.Keys(listed.Producers)), nil
 }
 
 // idsAtOnce is the number of transactional ids in one DescribeTransactions request.

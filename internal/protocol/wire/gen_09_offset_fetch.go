@@ -154,6 +154,7 @@ type OffsetFetchRequestGroup struct {
 	MemberID    *string                        // since version 9, nil is null
 	Topics      []OffsetFetchRequestGroupTopic // nil is null
 	MemberEpoch int32                          // since version 9, default -1
+	Unstarted   bool                           // tag 100
 }
 
 // NewOffsetFetchRequestGroup returns the defaults.
@@ -183,8 +184,20 @@ func (v *OffsetFetchRequestGroup) decode(r *bin.Reader, version int16, flex bool
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Unstarted = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -200,8 +213,20 @@ func (v *OffsetFetchRequestGroup) append(dst []byte, version int16, flex bool) [
 	for i := range v.Topics {
 		dst = v.Topics[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasUnstarted := v.Unstarted
+	if hasUnstarted {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasUnstarted {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Unstarted)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -448,6 +473,7 @@ func (v *OffsetFetchResponseTopicPartition) append(dst []byte, version int16, fl
 type OffsetFetchResponseGroup struct {
 	Group     string
 	Topics    []OffsetFetchResponseGroupTopic
+	Unstarted []OffsetFetchResponseGroupUnstarted // tag 100
 	ErrorCode int16
 }
 
@@ -472,8 +498,26 @@ func (v *OffsetFetchResponseGroup) decode(r *bin.Reader, version int16, flex boo
 		}
 	}
 	v.ErrorCode = r.Int16()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Unstarted = list[OffsetFetchResponseGroupUnstarted](r, r.Count(flex, 3))
+			for i := range v.Unstarted {
+				v.Unstarted[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -484,8 +528,23 @@ func (v *OffsetFetchResponseGroup) append(dst []byte, version int16, flex bool) 
 		dst = v.Topics[i].append(dst, version, flex)
 	}
 	dst = bin.AppendInt16(dst, v.ErrorCode)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasUnstarted := len(v.Unstarted) > 0
+	if hasUnstarted {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasUnstarted {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Unstarted), flex)
+		for i := range v.Unstarted {
+			dst = v.Unstarted[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -582,6 +641,43 @@ func (v *OffsetFetchResponseGroupTopicPartition) append(dst []byte, version int1
 	dst = bin.AppendInt32(dst, v.LeaderEpoch)
 	dst = bin.AppendNullableString(dst, v.Metadata, flex)
 	dst = bin.AppendInt16(dst, v.ErrorCode)
+	if flex {
+		dst = append(dst, 0)
+	}
+	return dst
+}
+
+// OffsetFetchResponseGroupUnstarted is one element of OffsetFetchResponseGroup.Unstarted.
+type OffsetFetchResponseGroupUnstarted struct {
+	Topic      string
+	Partitions []int32
+}
+
+// NewOffsetFetchResponseGroupUnstarted returns the defaults.
+func NewOffsetFetchResponseGroupUnstarted() (v OffsetFetchResponseGroupUnstarted) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *OffsetFetchResponseGroupUnstarted) Default() {
+	*v = OffsetFetchResponseGroupUnstarted{}
+}
+
+func (v *OffsetFetchResponseGroupUnstarted) decode(r *bin.Reader, version int16, flex bool) {
+	v.Topic = r.String(flex)
+	v.Partitions = int32List(r, flex, r.Count(flex, 4))
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *OffsetFetchResponseGroupUnstarted) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendString(dst, v.Topic, flex)
+	dst = bin.AppendCount(dst, len(v.Partitions), flex)
+	for i := range v.Partitions {
+		dst = bin.AppendInt32(dst, v.Partitions[i])
+	}
 	if flex {
 		dst = append(dst, 0)
 	}

@@ -12,6 +12,8 @@ type ListGroupsRequest struct {
 	StatesFilter []string // since version 4
 	TypesFilter  []string // since version 5
 	Missed       bool     // tag 100
+	Coverage     bool     // tag 101
+	Unstarted    bool     // tag 102
 }
 
 // NewListGroupsRequest returns the defaults.
@@ -65,6 +67,12 @@ func (v *ListGroupsRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 100:
 			v.Missed = r.Bool()
 			r.CloseTag(rest)
+		case 101:
+			v.Coverage = r.Bool()
+			r.CloseTag(rest)
+		case 102:
+			v.Unstarted = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -92,11 +100,31 @@ func (v *ListGroupsRequest) append(dst []byte, version int16, flex bool) []byte 
 	if hasMissed {
 		n++
 	}
+	hasCoverage := v.Coverage
+	if hasCoverage {
+		n++
+	}
+	hasUnstarted := v.Unstarted
+	if hasUnstarted {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasMissed {
 		dst = append(dst, 100)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.Missed)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasCoverage {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Coverage)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasUnstarted {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Unstarted)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -105,7 +133,9 @@ func (v *ListGroupsRequest) append(dst []byte, version int16, flex bool) []byte 
 // ListGroupsResponse is the response of key 16 (ListGroups), versions 0 to 5.
 type ListGroupsResponse struct {
 	Groups         []ListGroupsResponseGroup
-	ThrottleMillis int32 // since version 1
+	Listed         []int32 // tag 102
+	ThrottleMillis int32   // since version 1
+	Partitions     int32   // tag 101, default -1
 	ErrorCode      int16
 }
 
@@ -117,7 +147,7 @@ func NewListGroupsResponse() (v ListGroupsResponse) {
 
 // Default sets every field to its default.
 func (v *ListGroupsResponse) Default() {
-	*v = ListGroupsResponse{}
+	*v = ListGroupsResponse{Partitions: -1}
 }
 
 // Key returns KeyListGroups.
@@ -157,8 +187,23 @@ func (v *ListGroupsResponse) decode(r *bin.Reader, version int16, flex bool) {
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 101:
+			v.Partitions = r.Int32()
+			r.CloseTag(rest)
+		case 102:
+			v.Listed = int32List(r, flex, r.Count(flex, 4))
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -171,8 +216,33 @@ func (v *ListGroupsResponse) append(dst []byte, version int16, flex bool) []byte
 	for i := range v.Groups {
 		dst = v.Groups[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasPartitions := v.Partitions != -1
+	if hasPartitions {
+		n++
+	}
+	hasListed := len(v.Listed) > 0
+	if hasListed {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasPartitions {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.Partitions)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasListed {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Listed), flex)
+		for i := range v.Listed {
+			dst = bin.AppendInt32(dst, v.Listed[i])
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

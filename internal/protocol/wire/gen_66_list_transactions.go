@@ -13,6 +13,7 @@ type ListTransactionsRequest struct {
 	ProducerIDFilters      []int64
 	DurationFilterMillis   int64   // since version 1, default -1
 	TransactionalIDPattern *string // since version 2, nil is null
+	Coverage               bool    // tag 101
 }
 
 // NewListTransactionsRequest returns the defaults.
@@ -57,8 +58,20 @@ func (v *ListTransactionsRequest) decode(r *bin.Reader, version int16, flex bool
 	if version >= 2 {
 		v.TransactionalIDPattern = r.NullableString(flex)
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 101:
+			v.Coverage = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -77,8 +90,20 @@ func (v *ListTransactionsRequest) append(dst []byte, version int16, flex bool) [
 	if version >= 2 {
 		dst = bin.AppendNullableString(dst, v.TransactionalIDPattern, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasCoverage := v.Coverage
+	if hasCoverage {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasCoverage {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Coverage)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -87,7 +112,9 @@ func (v *ListTransactionsRequest) append(dst []byte, version int16, flex bool) [
 type ListTransactionsResponse struct {
 	UnknownStateFilters []string
 	TransactionStates   []ListTransactionsResponseTransactionState
+	Listed              []int32 // tag 102
 	ThrottleMillis      int32
+	Partitions          int32 // tag 101, default -1
 	ErrorCode           int16
 }
 
@@ -99,7 +126,7 @@ func NewListTransactionsResponse() (v ListTransactionsResponse) {
 
 // Default sets every field to its default.
 func (v *ListTransactionsResponse) Default() {
-	*v = ListTransactionsResponse{}
+	*v = ListTransactionsResponse{Partitions: -1}
 }
 
 // Key returns KeyListTransactions.
@@ -138,8 +165,23 @@ func (v *ListTransactionsResponse) decode(r *bin.Reader, version int16, flex boo
 			return
 		}
 	}
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 101:
+			v.Partitions = r.Int32()
+			r.CloseTag(rest)
+		case 102:
+			v.Listed = int32List(r, flex, r.Count(flex, 4))
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -154,8 +196,33 @@ func (v *ListTransactionsResponse) append(dst []byte, version int16, flex bool) 
 	for i := range v.TransactionStates {
 		dst = v.TransactionStates[i].append(dst, version, flex)
 	}
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasPartitions := v.Partitions != -1
+	if hasPartitions {
+		n++
+	}
+	hasListed := len(v.Listed) > 0
+	if hasListed {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasPartitions {
+		dst = append(dst, 101)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.Partitions)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasListed {
+		dst = append(dst, 102)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Listed), flex)
+		for i := range v.Listed {
+			dst = bin.AppendInt32(dst, v.Listed[i])
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -149,6 +149,9 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o groups
 		return wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(o.Code)}
 	}
 	out := o.Value.(wire.OffsetFetchResponseGroup)
+	out.Unstarted = slices.DeleteFunc(out.Unstarted, func(t wire.OffsetFetchResponseGroupUnstarted) bool {
+		return !a.sees(r.Conn, wire.KeyOffsetFetch, "Topics", t.Topic)
+	})
 	if q.Topics != nil {
 		guardKept(a.o.Quorum.Image(), out.Topics, r.Header.Version)
 	}

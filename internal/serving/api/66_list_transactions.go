@@ -5,7 +5,7 @@ package api
 //	1 by duration (KIP-994); 2 by a pattern of ids (KIP-1152)
 //
 // Behaviours: ids that the client may not describe are left out. While a coordinator of this broker is loading the
-// answer is an error, because the list would be wrong.
+// answer is an error, because the list would be wrong. The tagged field Coverage is as in ListGroups.
 
 import (
 	"context"
@@ -19,9 +19,13 @@ func (c txnCall) list(q *wire.ListTransactionsRequest) (*Reply, Pending) {
 	return c.later(func(ctx context.Context) wire.Message {
 		out := wire.NewListTransactionsResponse()
 		var found []txn.Description
+		var listed []int32
 		filter, unknown, code := txn.NewFilter(q)
 		if code == kafka.ErrNone {
-			found, code = c.coordinator.List(ctx, filter)
+			found, listed, code = c.coordinator.List(ctx, filter)
+		}
+		if q.Coverage {
+			out.Partitions, out.Listed = c.a.partitionCount(kafka.TransactionsTopic), listed
 		}
 		out.ErrorCode, out.UnknownStateFilters = int16(code), unknown
 		for i := range found {
