@@ -102,7 +102,7 @@ func (n *Node) members(image *meta.Image) (list []report.Member) {
 	for _, b := range image.Brokers() {
 		list = append(list, report.Member{ID: b.ID, Address: n.addressOf(b), Broker: b.Role.HoldsPartitions(), MayVote: b.Role.MayVote(),
 			Fenced: b.Fenced, Level: int(b.FeatureLevel()), Rack: b.Rack, Stage: image.DepartureOf(b.ID).Stage.String(),
-			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.DiskHangs(b.ID)})
+			Demoted: image.IsDemoted(b.ID), Hangs: b.Fenced && n.life.Delays.DiskHangs(b.ID), Retains: image.DepartureOf(b.ID).Retains})
 	}
 	return list
 }

@@ -27,7 +27,9 @@ room, or if fewer than three voters would stay.
 
 Exit status 0 without --no-wait, --dry-run and --cancel means that the brokers may be stopped
 together. The cluster removes each once it has stopped, and refuses its data directory from then
-on, until --cancel. The work goes on after Ctrl-C and under another controller.
+on, until --cancel. A broker that stops while it keeps the files of removed replicas stays, until
+it runs again or "cluster unregister" removes it. The work goes on after Ctrl-C and under another
+controller.
 
 Without a terminal the command does not ask; without --yes it then waits for at most 10 minutes.
 

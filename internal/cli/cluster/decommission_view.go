@@ -58,7 +58,7 @@ func (l decommissionView) nextVoters(ids []int32) ([]int32, error) {
 		case l.isLeaving(id):
 			d.leaving = append(d.leaving, id)
 		case slices.Contains(l.voters, id), m.MayVote && !m.Fenced:
-			d.brokers = append(d.brokers, clusterBroker{ID: id, Rack: m.Rack})
+			d.brokers = append(d.brokers, clusterBroker{ID: id, Rack: m.Rack, Fenced: m.Fenced})
 		}
 	}
 	return d.nextVoters()
@@ -79,12 +79,17 @@ func (l decommissionView) progress(ids []int32, remove bool) connect.Progress {
 			waits = "broker %d still votes: another member takes over when it has caught up"
 		case l.isRemoved(id):
 			continue
+		case m != nil && m.Fenced && m.Retains:
+			waits = "broker %d is down, and keeps the files of removed replicas, which may be the only good copies: start it, " +
+				"or give them up with `holdfast cluster unregister %[1]d`"
 		case m == nil || m.Fenced:
 			waits = "broker %d is down and empty: the controller is about to remove it"
 		case b != nil && b.DiskPercent < 0:
 			waits = "broker %d has not said whether its disk is empty"
 		case b != nil && b.RetainedReplicas > 0:
 			waits = "broker %d keeps the files of removed replicas, which may be the only good copies: `holdfast cluster health` says why"
+		case m.Retains:
+			waits = "the controller has not heard yet that the disk of broker %d is empty"
 		case remove:
 			waits = "broker %d is running: stop it"
 		default:

@@ -30,7 +30,9 @@ func TestLeavers_ThreeVotersStay(t *testing.T) {
 		"the first that can":   {func(*decommissionView) {}, []int32{1, 2, 3}},
 		"not one that is down": {func(l *decommissionView) { l.members[2].Fenced = true }, []int32{1, 2, 4}},
 		"nor one that leaves":  {func(l *decommissionView) { l.status.Brokers[2].Stage = "leaving" }, []int32{1, 2, 4}},
-		"nobody can":           {func(l *decommissionView) { l.members[2].MayVote, l.members[3].MayVote = false, false }, nil},
+		"live ones of five": {func(l *decommissionView) { l.voters, l.members[0].Fenced = []int32{1, 2, 3, 4, 5}, true },
+			[]int32{2, 3, 4}},
+		"nobody can": {func(l *decommissionView) { l.members[2].MayVote, l.members[3].MayVote = false, false }, nil},
 	} {
 		l := fiveBrokers()
 		c.change(&l)
@@ -48,6 +50,8 @@ func TestLeavers_SafeToStop(t *testing.T) {
 		"still names":          func(l *decommissionView) { l.named = []int32{1, 2, 5} },
 		"about to remove it":   func(l *decommissionView) { l.members[4].Fenced = true },
 		"keeps the files":      func(l *decommissionView) { l.status.Brokers[4].RetainedReplicas = 1 },
+		"cluster unregister 5": func(l *decommissionView) { l.members[4].Fenced, l.members[4].Retains = true, true },
+		"has not heard yet":    func(l *decommissionView) { l.members[4].Retains = true },
 		"has not said":         func(l *decommissionView) { l.status.Brokers[4].DiskPercent = -1 },
 	} {
 		l := fiveBrokers()

@@ -26,7 +26,8 @@ func ReaddReplicasCommand(t *meta.Topic, index kafka.PartitionIndex, holders ...
 
 // DataLossRefusal explains why records of a partition must not be declared lost yet: some broker may still have
 // them in the files of a removed replica. It returns "" if there is no objection. Brokers that are down are not
-// waited for; they set their files aside when they learn of the loss. It may be called on any node.
+// waited for, unless the metadata says that they retain replicas; they set their files aside when they learn of the
+// loss. It may be called on any node.
 func (m *Service) DataLossRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	image := m.o.Quorum.Image()
 	state, exists := image.Partition(id)
@@ -38,7 +39,7 @@ func (m *Service) DataLossRefusal(ctx context.Context, id kafka.TopicIDPartition
 		return state.HasReplica(b) || !slices.Contains(disks[b].RetainedReplicas, id)
 	})
 	if len(holders) == 0 {
-		return cmp.Or(oldCopyRefusal(id, state, disks), noReportRefusal(image, state, disks))
+		return cmp.Or(oldCopyRefusal(id, state, disks), noReportRefusal(image, state, disks), leaverRefusal(image, state))
 	}
 	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
 		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", holders,
@@ -67,6 +68,18 @@ func noReportRefusal(image *meta.Image, state meta.Partition, disks map[kafka.Br
 		if !b.Fenced && !state.HasReplica(b.ID) && disks[b.ID] == nil {
 			return fmt.Sprintf("nothing was changed: broker %d has not said whether it keeps the files of a removed replica; "+
 				"try again, or stop it", b.ID)
+		}
+	}
+	return ""
+}
+
+// leaverRefusal returns a refusal message if a leaving broker is down and retains removed replicas, and "" otherwise. As in
+// oldCopyRefusal, a leaderless partition does not wait.
+func leaverRefusal(image *meta.Image, state meta.Partition) string {
+	for d := range image.Departures() {
+		if d.Retains && image.Broker(d.Broker).Fenced && !state.HasReplica(d.Broker) && state.Leader != kafka.NoBroker {
+			return fmt.Sprintf("nothing was changed: broker %d is down, and keeps the files of removed replicas, which may have the "+
+				"records. Start it, or give them up with `%s`", d.Broker, clusterCommand("unregister", d.Broker))
 		}
 	}
 	return ""

@@ -93,7 +93,7 @@ func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller
 		list, cramped = moveCommands(s, plan), plan.SpaceNeeded
 	}
 	purges := c.purges(s, cramped)
-	return slices.Concat(list, unregisterCommands(s), purges, c.releases(s, len(purges) > 0), endHoldCommands(s))
+	return slices.Concat(list, retainedCommands(s), unregisterCommands(s), purges, c.releases(s, len(purges) > 0), endHoldCommands(s))
 }
 
 // planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
@@ -112,7 +112,7 @@ func (c *Scheduler) resume(s View) (*reassignment.Plan, []controller.Command) {
 			return nil, nil
 		}
 	}
-	if len(c.releases(s, false)) > 0 {
+	if len(c.releases(s, false))+len(retainedCommands(s)) > 0 {
 		return nil, nil
 	}
 	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
@@ -145,12 +145,27 @@ func isContinuousMove(m controller.PlannedReassignment) bool {
 	return m.Cause == meta.ReassignContinuous && m.To != nil
 }
 
+// retainedCommands returns the commands that record which leaving brokers have the files of removed replicas. The metadata
+// must know that before a broker stops answering.
+func retainedCommands(s View) (list []controller.Command) {
+	if s.Image.FeatureLevel() < meta.LevelFailover {
+		return nil
+	}
+	for d := range s.Image.Departures() {
+		if disk := s.Disks[d.Broker]; d.Stage == meta.Leaving && disk != nil && d.Retains != (disk.RetainedCount() > 0) {
+			list = append(list, controller.NoteRetained{Broker: d.Broker, Retains: !d.Retains})
+		}
+	}
+	return list
+}
+
 // unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
-// replicas, is not a voter, and has stopped.
+// replicas, retains no removed ones, is not a voter, and has stopped.
 func unregisterCommands(s View) (list []controller.Command) {
 	for d := range s.Image.Departures() {
 		b := s.Image.Broker(d.Broker)
-		if d.Stage == meta.Leaving && b != nil && b.Fenced && s.Image.LoadOf(b.ID).Replicas == 0 && !slices.Contains(s.Voters, b.ID) {
+		isEmpty := s.Image.LoadOf(d.Broker).Replicas == 0 && !d.Retains
+		if d.Stage == meta.Leaving && b != nil && b.Fenced && isEmpty && !slices.Contains(s.Voters, b.ID) {
 			list = append(list, controller.UnregisterBroker{Broker: b.ID, IfLeaving: true})
 		}
 	}

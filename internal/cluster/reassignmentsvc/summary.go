@@ -74,6 +74,9 @@ func adviceOn(in reassignment.Input, b *meta.Broker, hosts int) string {
 	switch {
 	case stage == meta.Leaving && empty && !b.Fenced:
 		return adviceOnEmptied(b.ID, in.Disks[b.ID])
+	case b.Fenced && in.Image.DepartureOf(b.ID).Retains:
+		return fmt.Sprintf("broker %d is decommissioned and down, but keeps the files of removed replicas, which may be the only good "+
+			"copies: start it, or give them up with `%s`", b.ID, clusterCommand("unregister", b.ID))
 	case stage == meta.Draining && empty:
 		return fmt.Sprintf("broker %d is drained, and gets no replicas: remove it with `%s`, or use it again with `%s --cancel`",
 			b.ID, clusterCommand("decommission", b.ID), clusterCommand("drain", b.ID))

@@ -100,4 +100,6 @@ type Member struct {
 	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving; empty from an older broker
 	Demoted bool           `json:"demoted,omitempty"`
 	Hangs   bool           `json:"disk_hangs,omitempty"` // it is fenced, and has said so a moment ago
+	// Retains is true if the metadata says that the leaving broker has the files of removed replicas.
+	Retains bool `json:"retains,omitempty"`
 }
