@@ -96,7 +96,7 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 	counted := 0
 	for _, t := range all {
 		before, changes := x.Of(t.Configs)
-		compacts, expires := before.BecomesCompacted(changes), len(before.Losses(changes)) > 0
+		compacts, expires := before.BecomesCompacted(changes) || before.CompactsSooner(changes), len(before.Losses(changes)) > 0
 		if t.Err == nil && !compacts && !expires {
 			continue
 		}
@@ -112,7 +112,7 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 			}
 		}
 		if compacts {
-			if loss := a.CompactionLoss(ctx, t.Name); loss != "" {
+			if loss := a.CompactionLoss(ctx, t.Name, before.MinLagAfter(changes)); loss != "" {
 				losses = append(losses, loss)
 			}
 		}

@@ -36,7 +36,8 @@ every idle group does.
 
 --force is for a source that is lost or has diverged. It asks the source nothing, and shows what is
 known to be missing. Only a standby has the offsets of groups then. Retention by age and compaction
-wait for a day, so that consumers can catch up.`
+wait for a day, so that consumers can catch up. A topic that lacks its subjects here stops
+validating schema ids.`
 
 // idleDefault is the default of --idle, the time for which the source must have had no writes or commits. It is
 // longer than the pauses of most producers and of automatic offset commits.
@@ -262,6 +263,12 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	writeSchemas(p, plan.Schemas)
 	writeSchemaProblems(p, plan.Schemas)
 	writeMissingSubjects(p, plan.NoSubjects)
+	for _, x := range plan.Unvalidated {
+		p.Line("warning: %s. It would refuse every write, so the promotion turns that validation off", x.String())
+	}
+	for _, text := range plan.Warnings {
+		p.Line("warning: %s.", text)
+	}
 	o.warnOfMissingSchemas(p, plan)
 	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {

@@ -2,6 +2,7 @@ package mirrors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -32,6 +33,8 @@ type saveResult struct {
 	Link   string            `json:"link"`
 	DryRun bool              `json:"dry_run,omitzero"`
 	Ranges []cutover.Salvage `json:"ranges"`
+	// Unseen lists the selected topics that a standby never copied, and whose records are not saved.
+	Unseen cutover.Sample `json:"unseen,omitzero"`
 }
 
 func saveCommand(a *connect.App) *cobra.Command {
@@ -46,16 +49,31 @@ func saveCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) save(ctx context.Context, l cutover.Link) error {
-	plan, err := l.PlanSalvage(ctx, r.topics)
+	status, err := l.AwaitLateCheck(ctx)
 	if err != nil {
 		return err
 	}
-	all := saveResult{Link: l.Name, DryRun: r.dryRun, Ranges: plan}
+	plan, err := l.PlanSalvageOf(ctx, status, r.topics)
+	if err != nil {
+		return err
+	}
+	all := saveResult{Link: l.Name, DryRun: r.dryRun, Ranges: plan, Unseen: cutover.Unseen(status, r.topics)}
+	if err := r.saveRanges(ctx, l, all); err != nil || all.Unseen.Count == 0 {
+		return err
+	}
+	return failure.WithFix(errors.New(cutover.UnseenText(all.Unseen)), "This command cannot save them. %s",
+		cutover.UnseenFix(l.Name, all.Unseen))
+}
+
+func (r *run) saveRanges(ctx context.Context, l cutover.Link, all saveResult) error {
+	plan := all.Ranges
 	write := func(p *page, _ bool) { writeSalvagePlan(p, plan) }
 	if slices.ContainsFunc(plan, func(s cutover.Salvage) bool { return s.Topic != plan[0].Topic }) {
 		r.Say("warning: if one of these topics is made from another, save only one of the two with --topics, or the results come twice")
 	}
 	switch {
+	case len(plan) == 0 && all.Unseen.Count > 0:
+		return r.Show(all, func(*page, bool) {})
 	case len(plan) == 0:
 		return r.Show(all, func(p *page, _ bool) { p.Line("no late records are open in these topics; %s", nothingChanged) })
 	case r.dryRun:
@@ -68,7 +86,7 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 	if err := r.Confirm(r.yes, fmt.Sprintf("This appends these records on %s, where consumers will read them.", r.Target)); err != nil {
 		return err
 	}
-	err = l.Save(ctx, plan)
+	err := l.Save(ctx, plan)
 	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err),
 		unsavedError(l.Name, plan))
 }

@@ -38,6 +38,20 @@ func writeMissingSubjects(p *page, missing []cutover.Obstacle) {
 	}
 }
 
+func writeStandbyWithoutSubjects(p *page, s mirrorcall.Status, missing []cutover.Obstacle) {
+	for _, o := range missing {
+		p.Line("warning: %s.", o.String())
+	}
+	switch {
+	case len(missing) == 0:
+	case s.SetsAtPromotion:
+		p.Line("  Without its subjects, a promotion is refused, and one with --force turns the validation off. " +
+			"`holdfast schema import URL` gets them.")
+	default:
+		p.Line("  Without its subjects, a promoted topic refuses every write. `holdfast schema import URL` gets them.")
+	}
+}
+
 // warnOfMissingSchemas writes a warning if a promotion cannot be sure that all schemas were copied from the source.
 func (o *promoteRun) warnOfMissingSchemas(p *page, plan cutover.PromotionPlan) {
 	switch s := plan.Schemas; {

@@ -33,6 +33,10 @@ type statusResult struct {
 	Unused []string            `json:"unused,omitzero"` // Unused lists the links that are configured but copy nothing.
 	// Failback says, by link, how long the promoted topics can fail back.
 	Failback map[string]cutover.FailbackWindow `json:"failback,omitempty"`
+	// NoSubjects lists, by link, the topics of a standby that validate schema ids and lack their subjects.
+	NoSubjects map[string][]cutover.Obstacle `json:"no_subjects,omitempty"`
+	// Unseen lists, by link, the source's topics that have records, and that a standby had not seen before its failover.
+	Unseen map[string]cutover.Sample `json:"unseen,omitempty"`
 }
 
 func statusCommand(a *connect.App) *cobra.Command {
@@ -74,6 +78,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	}
 	all, verdict := statusResult{Links: []mirrorstatus.Link{}, Unused: told.Unused}, error(nil)
 	all.Failback = map[string]cutover.FailbackWindow{}
+	all.NoSubjects, all.Unseen = map[string][]cutover.Obstacle{}, map[string]cutover.Sample{}
 	for _, s := range told.Links {
 		l := mirrorstatus.Summarize(s)
 		if finding.AnyUnhealthy(l.Problems) {
@@ -82,6 +87,12 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 		all.Links = append(all.Links, l)
 		if w := (cutover.Link{Conn: a.Conn, Name: s.Name}).FailbackWindow(ctx, s); len(w.EndsWhen)+len(w.Ended)+len(w.Unknown) > 0 {
 			all.Failback[s.Name] = w
+		}
+		if missing := (cutover.Link{Conn: a.Conn, Name: s.Name}).StandbyWithoutSubjects(ctx, s); len(missing) > 0 {
+			all.NoSubjects[s.Name] = missing
+		}
+		if unseen := cutover.Unseen(s, cutover.TopicSelector{}); unseen.Count > 0 {
+			all.Unseen[s.Name] = unseen
 		}
 	}
 	return display.CmpOr(a.Show(all, func(p *page, wide bool) {
@@ -92,6 +103,14 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			writeLink(p, l, asked)
 			writeOmitted(p, l, wide)
 			writeFailbackWindow(p, all.Failback[l.Name], wide)
+			writeStandbyWithoutSubjects(p, told.Links[i], all.NoSubjects[l.Name])
+			if unseen := all.Unseen[l.Name]; unseen.Count > 0 {
+				p.Line("warning: %s.", cutover.UnseenText(unseen))
+				p.Line("  %s", cutover.UnseenFix(l.Name, unseen))
+			}
+			if s := told.Links[i]; s.SourcePaused && !s.Paused && s.Pattern != "" {
+				p.Line("The source has paused deletion. %s", pauseOutlook(s))
+			}
 			for _, n := range told.Links[i].SettingsDiffer {
 				p.Line("warning: group %s: %s", n.Group, n.Text)
 			}
@@ -108,6 +127,13 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			p.Line("To name a link, set %sNAME.%s on every broker.", config.LinkPrefix, config.LinkServers)
 		}
 	}), verdict)
+}
+
+func pauseOutlook(s mirrorcall.Status) string {
+	if s.OtherTopics {
+		return "A promotion does not keep that, because it would cover the other topics here too."
+	}
+	return "A promotion keeps that."
 }
 
 func writeLink(p *page, l mirrorstatus.Link, asked time.Time) {

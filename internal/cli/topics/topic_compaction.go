@@ -33,8 +33,10 @@ func estimateText(e compaction.Estimate) string {
 
 // CompactionLoss describes the records that a topic would lose at once if it became a compacted topic. It returns
 // "" if there are none.
-func (a *App) CompactionLoss(ctx context.Context, topic string) string {
-	return a.compactionText(topic, plan.Compact(ctx, a.Client, topic))
+func (a *App) CompactionLoss(ctx context.Context, topic string, minLag time.Duration) string {
+	c := plan.Compact(ctx, a.Client, topic)
+	c.MinLag = minLag
+	return a.compactionText(topic, c)
 }
 
 // compactionText describes the records that compaction would remove from a topic. It also prints a note about
@@ -51,7 +53,11 @@ func (a *App) compactionText(topic string, c plan.Compaction) string {
 	if c.Go == 0 {
 		return ""
 	}
-	return fmt.Sprintf("about %d of the %s of %s", c.Go, units.Plural(c.Records, "existing record"), display.Clean(topic))
+	text := fmt.Sprintf("about %d of the %s of %s", c.Go, units.Plural(c.Records, "existing record"), display.Clean(topic))
+	if c.MinLag > 0 {
+		text += fmt.Sprintf(" (once they are %s old)", units.Duration(c.MinLag))
+	}
+	return text
 }
 
 // compactedSum adds up the compaction reports of a topic's leaders after `topic compact`.

@@ -53,7 +53,8 @@ const (
 	GetBrokerStatus     Kind = "work"  // GetBrokerStatus requests a broker's backup status, in Reply.Broker.
 	GetControllerStatus Kind = "watch" // GetControllerStatus requests the active controller's backup status, in Reply.Controller.
 	// GetOffsets requests the offsets of all partitions that the broker leads, in Reply.Offsets. Number is the
-	// restore point being created, and Metadata is the metadata offset that the broker must apply first.
+	// restore point being created, and Metadata is the metadata offset that the broker must apply first. The reply also
+	// has Defaults.
 	GetOffsets Kind = "marks"
 	// GetGroups requests the committed offsets in the __consumer_offsets partition Number, in Reply.Groups.
 	GetGroups Kind = "groups"
@@ -259,6 +260,8 @@ type Reply struct {
 	Compared   []SampleResult     `json:"compared,omitzero"`
 	Offsets    []PartitionOffsets `json:"marks,omitzero"`
 	Groups     []archive.Group    `json:"groups,omitzero"`
+	// Defaults holds the replying broker's config.Broker.ArchivedDefaults. Older brokers do not set it.
+	Defaults map[string]string `json:"defaults,omitzero"`
 }
 
 // Topic returns the topic with the given name from the reply to a Show call that named it, or nil if there is none.

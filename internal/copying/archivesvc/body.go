@@ -3,6 +3,7 @@ package archivesvc
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"math"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -80,8 +82,26 @@ func (s *Service) fillBody(body *archive.Body, listed, last *meta.Image, settled
 		}
 		body.Topics = append(body.Topics, x)
 	}
-	body.Defaults, body.Settings = s.o.Broker.Settings().ArchivedDefaults(), listed.Config(meta.ClusterResource())
+	body.Settings = listed.Config(meta.ClusterResource())
 	body.Access = meta.AppendRecords(nil, slices.DeleteFunc(listed.Records(), func(r meta.Record) bool { return !isAccess(r) }))
+}
+
+// brokerDefaults returns the topic defaults for a restore point, from those that the leaders have reported. This node may be
+// a dedicated controller, whose file says nothing about topics. If the brokers disagree, the highest number counts, which
+// accepts and keeps the most records, and otherwise the value of the lowest broker id.
+func (s *Service) brokerDefaults(reported map[kafka.BrokerID]map[string]string) map[string]string {
+	if len(reported) == 0 {
+		return s.o.Broker.Settings().ArchivedDefaults()
+	}
+	all := map[string]string{}
+	for _, id := range slices.Sorted(maps.Keys(reported)) {
+		for key, value := range reported[id] {
+			if old, isSet := all[key]; !isSet || mirrorsource.Magnitude(value) > mirrorsource.Magnitude(old) {
+				all[key] = value
+			}
+		}
+	}
+	return all
 }
 
 // hasTakenWrites reports whether a copied topic was ever open to producers, because it was promoted, its restore

@@ -93,6 +93,7 @@ func (s *Service) handleBrokerCall(ctx context.Context, call archivecall.Call) (
 		a.Controller, err = s.controllerStatus()
 	case archivecall.GetOffsets:
 		a.Offsets, err = s.leaderOffsets(ctx, call)
+		a.Defaults = s.o.Broker.Settings().ArchivedDefaults()
 	case archivecall.Compare:
 		a.Compared = s.compareLocal(ctx, call.Samples)
 	case archivecall.GetGroups:

@@ -50,6 +50,8 @@ type pointBuilder struct {
 	evaluated map[kafka.TopicIDPartition]coverageInputs
 	// schemas holds the partitions of schema registry topics, whose end offsets are fixed after all others.
 	schemas map[kafka.TopicIDPartition]*archive.Coverage
+	// defaults holds the topic defaults that the partitions' leaders have reported.
+	defaults map[kafka.BrokerID]map[string]string
 }
 
 type coverageInputs struct {
@@ -99,6 +101,7 @@ func (k *pointScheduler) makePoint(ctx context.Context, a archivestore.Archive) 
 	point.Cluster, point.Finished = last.ClusterID().String(), k.s.clusterTime()
 	clampToTruncations(point, carried, last)
 	k.s.fillBody(&point.Body, listed, last, m.settled)
+	point.Body.Defaults = k.s.brokerDefaults(m.defaults)
 	return point, m.store(ctx, a, point)
 }
 
@@ -119,11 +122,17 @@ func (m *pointBuilder) fetchOffsets(ctx context.Context,
 	}
 	var mu sync.Mutex
 	var reported []archivecall.PartitionOffsets
+	if m.defaults == nil {
+		m.defaults = map[kafka.BrokerID]map[string]string{}
+	}
 	parallel.Entries(leaders, func(to kafka.BrokerID, _ bool) {
-		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()}).Offsets
+		a := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.GetOffsets, Number: m.number, Metadata: image.Offset()})
 		mu.Lock()
 		defer mu.Unlock()
-		reported = append(reported, marks...)
+		reported = append(reported, a.Offsets...)
+		if a.Defaults != nil {
+			m.defaults[to] = a.Defaults
+		}
 	})
 	marks := map[kafka.TopicIDPartition]archive.LeaderOffsets{}
 	image, err := m.s.current(ctx)

@@ -4,6 +4,7 @@ import (
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 // Kind is the operation that a Call requests. The comment on each kind names the Call fields that it reads and the
@@ -125,6 +126,8 @@ type Promotion struct {
 	Force  bool            `json:"force,omitzero"`
 	Skip   int64           `json:"skip,omitzero"`
 	SkipIn []kafka.TopicID `json:"skip_in,omitzero"`
+
+	PauseDeletion bool `json:"pause_deletion,omitzero"`
 }
 
 // PromotedTopic names a mirror to promote, with the end offset of each of its partitions.
@@ -132,10 +135,11 @@ type PromotedTopic struct {
 	ID   kafka.TopicID  `json:"id"`
 	Ends []kafka.Offset `json:"ends"`
 	// The remaining fields have the same meaning as in controller.PromotedTopic.
-	Hold       bool           `json:"hold,omitzero"`
-	Groups     string         `json:"groups,omitzero"`
-	GroupsMax  string         `json:"groups_max,omitzero"`
-	SourceEnds []kafka.Offset `json:"source_ends,omitzero"`
+	Hold        bool           `json:"hold,omitzero"`
+	Groups      string         `json:"groups,omitzero"`
+	GroupsMax   string         `json:"groups_max,omitzero"`
+	SourceEnds  []kafka.Offset `json:"source_ends,omitzero"`
+	Unvalidated []schema.Part  `json:"unvalidated,omitzero"`
 }
 
 // Reply is the result of a Call. Either Error is set, or the fields that the call's Kind documents.

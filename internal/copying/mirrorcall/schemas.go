@@ -47,6 +47,8 @@ type Schemas struct {
 	Failing time.Duration `json:"failing_ns,omitzero"`
 	// Problems holds the first few problems of each cause, in the order in which the causes are declared.
 	Problems []mirrorsource.Error `json:"troubles,omitzero"`
+	// OtherSettings has a sentence for each global setting of the source's registry that the link does not copy.
+	OtherSettings []string `json:"other_settings,omitzero"`
 }
 
 // Gap returns the first problem because of which a schema id may be missing locally, or nil.

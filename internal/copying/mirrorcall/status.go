@@ -24,6 +24,20 @@ const (
 // "mirror". It tells clusters that mirror this topic that its current end offset is not final.
 const CopyingKey = "holdfast.copying"
 
+// PausedKey is a read-only config of every topic while its cluster has deletion.paused. It tells a link of the pause, although
+// the link's user may read only the configs of topics.
+const PausedKey = "holdfast.deletion.paused"
+
+// IsPaused reports whether the configs of a source's topics say that the source has deletion.paused.
+func IsPaused(settings map[string]map[string]string) bool {
+	for _, ofTopic := range settings {
+		if ofTopic[PausedKey] != "" {
+			return true
+		}
+	}
+	return false
+}
+
 // Never is the value of an age field whose event has not happened yet.
 const Never time.Duration = -1
 
@@ -169,6 +183,10 @@ type ControllerStatus struct {
 	Widest time.Duration `json:"widest_ns,omitzero"`
 	// Schemas is the state of the schema copy. It is nil if the controller runs a version that copies no schemas.
 	Schemas *Schemas `json:"schemas,omitzero"`
+	// Unseen names the source's topics that have records and match the pattern of a standby that was promoted by force, but
+	// have no mirror. It holds at most NotesMax of UnseenCount names.
+	Unseen      []string `json:"unseen,omitzero"`
+	UnseenCount int      `json:"unseen_count,omitzero"`
 	// Untiered holds the mirrors that are not tiered although their source topics are.
 	Untiered []UntieredTopic `json:"untiered,omitzero"`
 }
@@ -208,6 +226,13 @@ type Status struct {
 	// StandbyAge is how long the link has been a standby, or how long ago the last sync round with its previous
 	// pattern began.
 	StandbyAge time.Duration `json:"standing_ns,omitzero"`
+	// SourcePaused is true if the source had deletion.paused when the link last asked.
+	SourcePaused bool `json:"source_paused,omitzero"`
+	// Paused is true if this cluster has deletion.paused. OtherTopics is true if it has not, and has topics of no link or another.
+	Paused      bool `json:"paused,omitzero"`
+	OtherTopics bool `json:"other_topics,omitzero"`
+	// SetsAtPromotion is true if the feature level allows Promotion.PauseDeletion and PromotedTopic.Unvalidated.
+	SetsAtPromotion bool `json:"sets_at_promotion,omitzero"`
 	// Crowded is true if a disk of this cluster is nearly full.
 	Crowded    bool              `json:"crowded,omitzero"`
 	Rounds     int64             `json:"rounds,omitzero"`

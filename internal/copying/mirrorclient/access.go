@@ -3,7 +3,6 @@ package mirrorclient
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -60,7 +59,7 @@ func (s *Source) acls(ctx context.Context) (list []mirrorsource.ACL, open bool, 
 	return list, false, refusal(what, answer.ErrorCode)
 }
 
-// brokerSettings returns the configs in mirrorsource.BrokerKeys from one source broker, or nil if the request
+// brokerSettings returns the configs that pass mirrorsource.IsComparedKey from one source broker, or nil if the request
 // fails.
 func (s *Source) brokerSettings(ctx context.Context) map[string]string {
 	brokers := kmsg.NewPtrMetadataRequest()
@@ -79,7 +78,7 @@ func (s *Source) brokerSettings(ctx context.Context) map[string]string {
 	settings := map[string]string{}
 	for _, c := range answer.Resources[0].Configs {
 		switch {
-		case !slices.Contains(mirrorsource.BrokerKeys, c.Name):
+		case !mirrorsource.IsComparedKey(c.Name):
 		case c.IsSensitive:
 			settings[c.Name] = mirrorsource.Hidden
 		case c.Value != nil:

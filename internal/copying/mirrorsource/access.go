@@ -11,7 +11,7 @@ type Access struct {
 	Unreadable []string `json:"unreadable,omitzero"`
 	// Open is true if the source has no authorizer, so that every client may do everything.
 	Open bool `json:"open,omitzero"`
-	// Broker holds the configs in BrokerKeys as one source broker reports them, or nil if they could not be read.
+	// Broker holds the configs that pass IsComparedKey as one source broker reports them, or nil if they could not be read.
 	Broker map[string]string `json:"broker,omitzero"`
 
 	ACLsError   *Error `json:"acls_error,omitzero"`

@@ -22,11 +22,12 @@ func TestCompareDefaults_NamesWhatChangesBehaviour(t *testing.T) {
 	}
 	want := []string{"auto.create.topics.enable true false", "log.roll.ms 3600000 7200000", "producer.id.expiration.ms 20 10",
 		"group.share.record.lock.duration.ms 60000 30000", "group.share.delivery.count.limit 3 5"}
+	slices.Sort(want)
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	for key := range from {
-		if !slices.Contains(BrokerKeys, key) {
+		if !IsComparedKey(key) {
 			t.Errorf("a link does not ask its source for %s", key)
 		}
 	}

@@ -92,13 +92,13 @@ func (s *Service) handleLinkCommand(ctx context.Context, call mirrorcall.Call, s
 	default:
 		p := call.Promotion
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
-		promote.SkipIn = p.SkipIn
+		promote.SkipIn, promote.PauseDeletion = p.SkipIn, p.PauseDeletion
 		for _, t := range p.Topics {
 			if !storesRanges(s.o.Quorum.Image()) { // an older controller would reject the SourceEnds field
 				t.SourceEnds = nil
 			}
 			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends, Hold: t.Hold,
-				Groups: t.Groups, GroupsMax: t.GroupsMax, SourceEnds: t.SourceEnds})
+				Groups: t.Groups, GroupsMax: t.GroupsMax, SourceEnds: t.SourceEnds, Unvalidated: t.Unvalidated})
 		}
 		command = promote
 	}

@@ -36,6 +36,7 @@
 //	deletions.go         local deletions of committed offsets that a standby has copied
 //	ranges.go            storing offset ranges that are or may be lost
 //	promoted.go          the controller's monitoring of the source of promoted topics
+//	unseen.go            source topics that a standby had not seen before its failover
 //	sentinel.go          one stored record that proves that the source's log is unchanged
 //	late.go              finding records written at the source after a promotion
 //	save.go              appending those late records locally

@@ -118,6 +118,9 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 	k.mu.Lock()
 	k.polledAt = k.s.o.Clock.Now()
 	k.mu.Unlock()
+	if err = k.rememberPause(ctx, l, v); err != nil {
+		return f, err
+	}
 	if f.omitted, err = k.create(ctx, l, v, matches); err != nil {
 		return f, err
 	}
@@ -136,7 +139,20 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 			f.topics = append(f.topics, mirrorrounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}
+	if err = k.findUnseen(ctx, from, l, v.Cluster); err != nil {
+		return f, err
+	}
 	return f, k.watchPromoted(ctx, from, l)
+}
+
+// rememberPause stores whether the source has deletion.paused, because a forced promotion cannot ask.
+func (k *linkController) rememberPause(ctx context.Context, l meta.Link, v topicSnapshot) error {
+	isPaused := mirrorcall.IsPaused(v.settings)
+	if len(v.settings) == 0 || isPaused == l.SourcePaused || k.s.o.Quorum.Image().FeatureLevel() < meta.LevelFailover {
+		return nil
+	}
+	_, err := k.s.submit(ctx, controller.SetLink{Link: l.Name, Source: l.Source, SourcePaused: &isPaused})
+	return err
 }
 
 // noteTiering remembers which of the source's topics are tiered, and how.

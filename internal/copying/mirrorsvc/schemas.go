@@ -113,6 +113,7 @@ func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) e
 	}
 	found.State, found.IDs = mirrorcall.RegistryFollowed, len(there.Schemas)
 	found.Problems, err = c.store(ctx, there)
+	found.OtherSettings = c.follower.OtherGlobalSettings(there)
 	return err
 }
 

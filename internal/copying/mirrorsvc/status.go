@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
@@ -128,6 +129,8 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 	status := s.Outline(image, l)
 	progress, rate := s.Progress(ctx, image, l.Name)
 	status.Rate, status.Deleted = rate, deletedMirrors(image, l.Name)
+	status.SourcePaused, status.Paused = l.SourcePaused, policy.Pauses(image.Config(meta.ClusterResource()))
+	status.OtherTopics, status.SetsAtPromotion = !policy.MayAdoptPause(image, l.Name), image.FeatureLevel() >= meta.LevelFailover
 	ctx, cancel := clock.Within(ctx, s.o.Clock, progressTimeout/2)
 	defer cancel()
 	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.GetControllerStatus, Link: l.Name}); a.Error == nil {

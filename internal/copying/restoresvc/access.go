@@ -103,7 +103,7 @@ func (p *restorePlanner) listUsers(records []meta.Record) (commands []controller
 func (p *restorePlanner) warnOfSettings() {
 	then, here := p.point.Body.Settings, p.image.Config(meta.ClusterResource())
 	for _, key := range slices.Sorted(maps.Keys(then)) {
-		if then[key] != here[key] && key != config.VotersKey && key != config.DeletionPausedKey {
+		if row, known := config.BrokerKey(key); then[key] != here[key] && (!known || row.Travel.Way == config.Compared) {
 			p.warn("the cluster had %s=%s, which a restore does not set: `%s`", key, then[key],
 				shell.Holdfast("cluster config set", key+"="+then[key]))
 		}

@@ -27,6 +27,8 @@
 //	access.go           users, ACLs and quotas
 //	group_settings.go   the settings of groups
 //	group_offsets.go    the plan for restoring only the offsets of one group
+//	unstarted.go        the partitions in which a group has no offset
+//	pause.go            keeping deletion.paused
 //	schemas.go          merging the restore point's schemas into the registry
 //	throttle.go         the rate limit of a restore
 //	source.go           a restore point as the source of a mirror link

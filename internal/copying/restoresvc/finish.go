@@ -188,6 +188,9 @@ func (s *Service) end(ctx context.Context, point *archivestore.ChosenPoint, x re
 		if err := s.commitOffsets(ctx, r, groupsOf(point, x, isElsewhere), &command); err != nil {
 			return err
 		}
+		if err := s.keepPause(ctx, point, r, &command, submit); err != nil {
+			return err
+		}
 	}
 	s.tellGroupsOfSkipped(r)
 	if _, err := submit(ctx, command); err != nil {

@@ -69,6 +69,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.listTopics()
+	p.warnOfPause()
 	if err := p.checkExpiry(ctx); err != nil {
 		return nil, err
 	}
@@ -248,6 +249,9 @@ func (p *restorePlanner) addTopic(t *archive.Topic, name string, defaults map[st
 	if warning := policy.RenameWarning(x.Settings, t.Name, name); warning != "" {
 		p.warn("%s", warning)
 	}
+	if warning := policy.EmptyPolicyWarning(name, x.Settings); warning != "" {
+		p.warn("%s", warning)
+	}
 	// retention.groups is set only when the restore ends. Until then it would keep the log start offset from
 	// advancing to that of the restore point.
 	created := maps.Clone(x.Settings)
@@ -278,8 +282,10 @@ func (p *restorePlanner) settingsOf(t *archive.Topic, replicas int, defaults map
 		}
 	}
 	maps.Copy(settings, t.Settings)
-	delete(settings, "leader.replication.throttled.replicas") // These settings name brokers of the backed-up cluster.
-	delete(settings, "follower.replication.throttled.replicas")
+	maps.DeleteFunc(settings, func(name, _ string) bool {
+		key, known := config.TopicKey(name)
+		return known && key.IsLocal() && key.Ignored == "" // A tool that manages the topic may expect a setting without effect.
+	})
 	if minISR, _ := strconv.Atoi(settings["min.insync.replicas"]); minISR > replicas {
 		delete(settings, "min.insync.replicas")
 		p.warn("topic %s loses its min.insync.replicas=%d, because it gets only %d replicas", t.Name, minISR, replicas)

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 	"holdfast/internal/storage/objects"
@@ -52,7 +53,25 @@ func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	return p.mergeSchemas(ctx, true)
+	if err := p.mergeSchemas(ctx, true); err != nil {
+		return err
+	}
+	p.warnOfSchemaSettings(ctx)
+	return nil
+}
+
+// warnOfSchemaSettings names the settings of the registry in the restore point that the merge leaves out. A restore of some
+// topics into the point's own cluster needs no such warning, because the registry there has the newer settings.
+func (p *restorePlanner) warnOfSchemaSettings(ctx context.Context) {
+	if wish := p.call.Restore; !wish.All && !wish.OnlySchemas && p.Point.Cluster == p.image.ClusterID().String() {
+		return
+	}
+	here, err := p.s.o.Schemas.Export(ctx, "")
+	if err != nil {
+		p.warn("the settings of the schema registry are not compared with those of the point: %v", err)
+		return
+	}
+	reportFirst(p.warn, schemacopy.InventoryOf(here.Bundle).UnmergedSettings(p.schemas.Subjects))
 }
 
 // planIDConflicts handles --skip-schemas. It keeps only the schema ids that mean a different schema in this

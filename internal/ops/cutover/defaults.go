@@ -25,6 +25,8 @@ func (r *Report) checkDefaults(there, here map[string]string) {
 		key, _ := config.BrokerKey(x.Key)
 		if _, err := key.Parse(x.From); err != nil || key.Ignored != "" {
 			fix = "Holdfast does not support the source's value, so check that no client depends on it"
+		} else if key.Travel.Way == config.Copied {
+			fix = "A promotion takes the source's pause over, or prints the command for that"
 		}
 		r.add(finding.Finding{Severity: finding.Warning, Subject: "defaults", Fix: fix,
 			Text: fmt.Sprintf("%s is %s at the source and %s here, which counts for %s", x.Key, x.From, x.To, x.Affects)})

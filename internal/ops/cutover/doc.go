@@ -21,7 +21,7 @@
 //	snapshot.go        the source's state of some topics at one time
 //	check.go           the pre-migration check: what would not work in this cluster
 //	check_output.go    how the findings of that check are printed
-//	settings.go        which topic configs of the source are not copied
+//	settings.go        which configs of the source are not copied, and its deletion.paused
 //	access.go          missing users, ACLs and quotas, and their export file
 //	readers.go         who may read in only one cluster
 //	defaults.go        broker defaults, super users and schemas that do not move

@@ -94,10 +94,15 @@ type Salvage struct {
 // PlanSalvage lists the late records (written at the source after the promotion) that the link has detected. It
 // changes nothing.
 func (l Link) PlanSalvage(ctx context.Context, topics TopicSelector) ([]Salvage, error) {
-	status, err := l.awaitLateCheck(ctx)
+	status, err := l.AwaitLateCheck(ctx)
 	if err != nil {
 		return nil, err
 	}
+	return l.PlanSalvageOf(ctx, status, topics)
+}
+
+// PlanSalvageOf is PlanSalvage for a result of AwaitLateCheck.
+func (l Link) PlanSalvageOf(ctx context.Context, status mirrorcall.Status, topics TopicSelector) ([]Salvage, error) {
 	plan := []Salvage{}
 	for _, t := range topics.here(status) {
 		for _, x := range t.Losses {
@@ -120,9 +125,9 @@ func (l Link) PlanSalvage(ctx context.Context, topics TopicSelector) ([]Salvage,
 	return plan, ctx.Err()
 }
 
-// awaitLateCheck returns the link's status once the controller has polled the source again and has compared all
+// AwaitLateCheck returns the link's status once the controller has polled the source again and has compared all
 // promoted partitions with it.
-func (l Link) awaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ error) {
+func (l Link) AwaitLateCheck(ctx context.Context) (status mirrorcall.Status, _ error) {
 	if _, err := l.cluster(ctx); err != nil {
 		return status, err
 	}

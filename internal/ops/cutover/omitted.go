@@ -119,3 +119,30 @@ func (c TopicSelector) likelyMistakes(cluster mirrorsource.Cluster) (warnings []
 	}
 	return warnings
 }
+
+// Unseen returns those of the selected topics that have records at the source, and that a standby had not seen before its
+// forced promotion.
+func Unseen(status mirrorcall.Status, topics TopicSelector) Sample {
+	w := status.Controller
+	if w == nil {
+		return Sample{}
+	}
+	if topics.IsAll() {
+		return Sample{Count: w.UnseenCount, First: w.Unseen}
+	}
+	return sampleOf(slices.DeleteFunc(slices.Clone(w.Unseen), func(name string) bool { return !topics.has(name, mirrorsource.Topic{}) }))
+}
+
+// UnseenText describes a result of Unseen.
+func UnseenText(unseen Sample) string {
+	return "the standby never copied these topics, so their records are only at the source: " + display.Clean(unseen.String())
+}
+
+// UnseenFix says how to get the records of a result of Unseen.
+func UnseenFix(link string, unseen Sample) string {
+	topic := unseen.First[0]
+	return fmt.Sprintf("If this cluster has no topic of that name, run `%s`, and promote it. Otherwise append the records with `%s | %s`.",
+		shell.Holdfast("mirror create", link).With("--topics", regexp.QuoteMeta(topic)),
+		shell.Holdfast("consume", topic).With("-b", "SOURCE").With("-o", ":end").With("-f", "jsonl"),
+		shell.Holdfast("produce", topic).With("-f", "jsonl"))
+}

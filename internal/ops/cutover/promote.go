@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 // Promotion holds the options for turning mirrors into ordinary, writable topics.
@@ -100,6 +101,14 @@ type PromotionPlan struct {
 	Schemas *mirrorcall.Schemas `json:"schemas,omitzero"`
 	// NoSubjects lists the topics that validate schema ids, and are promoted although they lack their subjects.
 	NoSubjects []Obstacle `json:"no_subjects,omitzero"`
+	// Unvalidated lists the topics whose validation of schema ids a forced promotion drops, because they lack their subjects.
+	Unvalidated []Obstacle `json:"unvalidated,omitzero"`
+	// SourcePaused is true if the source has deletion.paused, as far as is known. KeepsPause is true if this cluster
+	// has it too after the promotion.
+	SourcePaused bool `json:"source_paused,omitzero"`
+	KeepsPause   bool `json:"keeps_pause,omitzero"`
+	// Warnings says what the topics do differently than at the source because of settings.
+	Warnings []string `json:"warnings,omitzero"`
 	// Losses holds all stored loss ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored holds the source's topics that have no mirror. It is empty in a forced promotion, which does not
@@ -118,10 +127,11 @@ type PromotionPlan struct {
 	// Held names the topics whose retention is suspended for a day.
 	Held []string `json:"held,omitzero"`
 
-	scope    promotionScope
-	snapshot sourceSnapshot
-	compared map[kafka.TopicID]bool
-	overdue  map[string]bool
+	scope       promotionScope
+	snapshot    sourceSnapshot
+	compared    map[kafka.TopicID]bool
+	overdue     map[string]bool
+	unvalidated map[string][]schema.Part // by topic, the parts that Unvalidated is about
 }
 
 // IsDue reports whether anything is left to promote.
@@ -209,7 +219,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.isSourceResponding()
 		p.Settings, p.Schemas = uncopiedGroupSettings(p.scope.status), mirrorstatus.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
-		p.NoSubjects = l.missingSubjects(ctx, p.scope.topics)
+		l.planUnvalidated(ctx, &p)
 	case !p.scope.needsSource():
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
@@ -244,6 +254,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 			p.Unskipped = append(p.Unskipped, t.Name)
 		}
 	}
+	l.planSettings(ctx, r, &p)
 	p.Room = l.roomAfter(ctx, r, p.scope.topics)
 	return p, ctx.Err()
 }
@@ -505,6 +516,9 @@ func (l Link) recheck(ctx context.Context, r Promotion, p *PromotionPlan) error 
 		}
 		p.Obstacles = slices.Concat(s.changes(p.snapshot, now), s.obstacles(now, ago), withoutSchemas(s.omissions()))
 		p.Obstacles = withOthers(p.Obstacles, s.namedGroupObstacles(now, s.affectedGroups(p.snapshot, now, ago)))
+		if len(s.topics) > 0 && mirrorcall.IsPaused(now.settings) && !p.SourcePaused {
+			return "", failure.WithFix(errors.New("the source has paused deletion since it was checked"), "Run the command again.")
+		}
 		p.dropActiveGroups(now)
 		if len(p.Obstacles) == 0 && !s.covers(p.snapshot, now) {
 			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
@@ -525,10 +539,11 @@ func (l Link) submitPromotion(ctx context.Context, r Promotion, p *PromotionPlan
 		}
 		p.Topics = p.promotedTopics(r)
 	}
-	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force}
+	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, PauseDeletion: p.KeepsPause && p.scope.status.SetsAtPromotion}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.PromotedTopic{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
-			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
+			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t),
+			Unvalidated: p.unvalidated[t.Name]})
 	}
 	order.Skip, order.SkipIn = r.skipArguments(p.scope.topics)
 	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -69,8 +70,20 @@ func withoutSchemas(list []Obstacle) []Obstacle {
 	return slices.DeleteFunc(list, func(o Obstacle) bool { return mirrorcall.IsSchemaGap(o.Cause) })
 }
 
-// missingSubjects returns an obstacle for each topic that validates schema ids, and would refuse every id after its promotion.
-func (l Link) missingSubjects(ctx context.Context, topics []mirrorcall.Topic) (list []Obstacle) {
+// missingSubject is a part of a topic's records whose schema ids are validated, and for which no subject is known to fit.
+type missingSubject struct {
+	rule schema.SubjectRule
+	err  error // err is why the registry could not be asked, or nil if it lacks the subject.
+}
+
+func (m missingSubject) obstacle() Obstacle {
+	if m.err != nil {
+		return obstacle(NoSubject, m.rule.Topic, "it validates schema ids, and %s could not be looked up: %v", m.rule, m.err)
+	}
+	return obstacle(NoSubject, m.rule.Topic, "it validates schema ids, and the registry here lacks %s", m.rule)
+}
+
+func (l Link) findMissingSubjects(ctx context.Context, topics []mirrorcall.Topic) (list []missingSubject) {
 	var err error
 	for _, t := range topics {
 		for _, rule := range config.SchemaValidation(t.Settings).Rules(t.Name) {
@@ -78,12 +91,43 @@ func (l Link) missingSubjects(ctx context.Context, topics []mirrorcall.Topic) (l
 			if err == nil || schema.CodeOf(err) == schema.Forbidden { // A registry that is down delays a failover only once.
 				fits, err = schemacopy.Registry(l.Conn.CallSchemas).Fits(ctx, rule, schemacopy.AnyID)
 			}
-			if err != nil {
-				list = append(list, obstacle(NoSubject, t.Name, "it validates schema ids, and %s could not be looked up: %v", rule, err))
-			} else if !fits {
-				list = append(list, obstacle(NoSubject, t.Name, "it validates schema ids, and the registry here lacks %s", rule))
+			if err != nil || !fits {
+				list = append(list, missingSubject{rule, err})
 			}
 		}
 	}
 	return list
+}
+
+// missingSubjects returns an obstacle for each topic that validates schema ids, and would refuse every id after its promotion.
+func (l Link) missingSubjects(ctx context.Context, topics []mirrorcall.Topic) (list []Obstacle) {
+	for _, m := range l.findMissingSubjects(ctx, topics) {
+		list = append(list, m.obstacle())
+	}
+	return list
+}
+
+// StandbyWithoutSubjects is missingSubjects for the topics of a standby. It returns nothing before the standby's first round,
+// which also copies the schemas.
+func (l Link) StandbyWithoutSubjects(ctx context.Context, status mirrorcall.Status) []Obstacle {
+	if status.Pattern == "" || status.Rounds == 0 {
+		return nil
+	}
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, optionalTimeout)
+	defer cancel()
+	return l.missingSubjects(ctx, copying(status.Topics))
+}
+
+// planUnvalidated makes a forced promotion drop each validation that would refuse every write. A validation stays if the
+// registry could not be asked.
+func (l Link) planUnvalidated(ctx context.Context, p *PromotionPlan) {
+	p.unvalidated = map[string][]schema.Part{}
+	for _, m := range l.findMissingSubjects(ctx, p.scope.topics) {
+		if m.err != nil || !p.scope.status.SetsAtPromotion {
+			p.NoSubjects = append(p.NoSubjects, m.obstacle())
+			continue
+		}
+		p.Unvalidated = append(p.Unvalidated, m.obstacle())
+		p.unvalidated[m.rule.Topic] = append(p.unvalidated[m.rule.Topic], m.rule.Part)
+	}
 }

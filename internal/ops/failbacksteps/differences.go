@@ -167,9 +167,12 @@ func (w Failback) compareTopicSettings(ctx context.Context, d *differences, s *f
 	for _, t := range s.topics {
 		here := map[string]string{}
 		maps.Copy(here, t.Settings)
-		for _, key := range config.MirroredKeys(false) {
-			if value, told := effective[t.Name][key]; told {
-				here[key] = value
+		for name, value := range effective[t.Name] {
+			key, _ := config.TopicKey(name)
+			there, isTold := s.settings[t.Name][name]
+			isUnusual := isTold && key.Ignored == "" && (key.IsWorthNaming(value) || key.IsWorthNaming(there))
+			if isUnusual || slices.Contains(config.MirroredKeys(false), name) {
+				here[name] = value
 			}
 		}
 		d.add("settings", "topic "+t.Name+" has other settings", changedSettings(here, s.settings[t.Name], maps.Keys(here)))

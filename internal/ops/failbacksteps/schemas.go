@@ -1,6 +1,7 @@
 package failbacksteps
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,8 @@ import (
 type Schemas struct {
 	// IDs is the number of schema ids that the source gets.
 	IDs int `json:"ids,omitzero"`
-	// Left has a warning for each set of schemas that is not, or may not be, copied to the source.
+	// Left has a warning for each set of schemas that is not, or may not be, copied to the source, and for each
+	// setting that stays different there.
 	Left []string `json:"left,omitzero"`
 }
 
@@ -44,14 +46,17 @@ func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out
 	if here.Hidden > 0 {
 		out.Left = append(out.Left, fmt.Sprintf("%d subjects or ids here are hidden from this login, and do not go back", here.Hidden))
 	}
-	if len(here.Schemas) == 0 {
+	if len(here.Schemas)+len(here.Subjects) == 0 {
 		return out, nil
 	}
 	merged, err := schema.MergeResult{}, schemacopy.ErrNoRegistry
 	if watch.Schemas.URL == "" && watch.Schemas.State != mirrorcall.RegistryOff {
-		merged, err = w.mergeThere(ctx, p, here.Bundle, isDry)
+		var other []string
+		merged, other, err = w.mergeThere(ctx, p, here.Bundle, isDry)
+		out.Left = append(out.Left, other...)
 	}
 	switch code := schema.CodeOf(err); {
+	case errors.Is(err, schemacopy.ErrNoRegistry) && len(here.Schemas) == 0:
 	case errors.Is(err, schemacopy.ErrNoRegistry):
 		out.Left = append(out.Left, "schemas that were registered here do not go back to this source. "+exportThem)
 	case code == schema.Forbidden || code == schema.NotPermitted:
@@ -69,19 +74,32 @@ func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out
 	return out, nil
 }
 
-func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.MergeResult, error) {
+// mergeThere merges the schemas into the source's registry. `other` describes the settings that stay different there.
+func (w Failback) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (_ schema.MergeResult, other []string, _ error) {
 	registry := mirrorclient.RegistryOf(w.Source, p.snapshot.status.Source)
 	there, err := registry.Export(ctx, "")
 	if err != nil {
-		return schema.MergeResult{}, err
+		return schema.MergeResult{}, nil, err
 	}
 	held := schemacopy.InventoryOf(there.Bundle)
-	due := held.Lacking(here)
-	for _, s := range here.Subjects {
+	due, subjects := held.Lacking(here), here.Subjects
+	if !slices.ContainsFunc(subjects, func(s schema.Subject) bool { return s.Name == schema.Global }) {
+		subjects = append(slices.Clip(subjects), schema.Subject{Name: schema.Global})
+	}
+	for _, s := range subjects {
+		after, exists := held.Settings(s.Name)
 		isChanged := s.Settings.Link == "" && !held.HasVersions(s)
 		if isChanged && slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Topic == schema.TopicOf(s.Name) }) {
 			due.Subjects = append(due.Subjects, s)
+			after.Config, after.Mode = cmp.Or(s.Settings.Config, after.Config), cmp.Or(s.Settings.Mode, after.Mode)
+		}
+		if !exists {
+			continue
+		}
+		for _, o := range schemacopy.OtherSettings(s.Name, s.Settings, after) {
+			other = append(other, fmt.Sprintf("%s is %s here and %s at the source", o.Name, o.Original, o.Copy))
 		}
 	}
-	return registry.Merge(ctx, schema.Merge{Bundle: due, Mode: schema.MergeImport, IsDryRun: isDry})
+	merged, err := registry.Merge(ctx, schema.Merge{Bundle: due, Mode: schema.MergeImport, IsDryRun: isDry})
+	return merged, other, err
 }

@@ -17,6 +17,10 @@ func (x DefaultsChange) Of(configs []kadm.Config) (before plan.Settings, changes
 		if !is || c.Source == kmsg.ConfigSourceDynamicTopicConfig {
 			l, is = loweredDefault{To: display.Deref(c.Value)}, x.Resumes
 		}
+		// A removed value that keeps more than the default stays in force, whatever the default becomes.
+		if inForce := before.Values[c.Key]; before.IsRemoved(c.Key) && inForce != display.Deref(c.Value) {
+			l, is = loweredDefault{To: inForce}, x.Resumes
+		}
 		if x.Resumes { // Paused deletion is equivalent to unlimited retention and no cleanup policy.
 			l.From = map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}[c.Key]
 			is = l.From != "" || c.Key == "cleanup.policy"

@@ -84,6 +84,7 @@ type Expiry struct {
 type Compaction struct {
 	compaction.Estimate
 	Unknown error
+	MinLag  time.Duration // MinLag is the age from which compaction deletes a record. The Estimate counts younger ones too.
 }
 
 // AlterTopics has the brokers validate a change of settings, and works out which records it would delete.
@@ -138,6 +139,7 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	a.addUnknown(a.Before.checkKnown(a.Configs))
 	if a.Before.BecomesCompacted(a.Configs) {
 		a.Compaction = new(Compact(ctx, conn.Client, a.Topic))
+		a.Compaction.MinLag = a.Before.MinLagAfter(a.Configs)
 		a.addUnknown(a.Compaction.Unknown)
 	}
 	if len(a.Limits) > 0 {

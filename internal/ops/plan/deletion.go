@@ -103,7 +103,8 @@ func DeleteTopics(ctx context.Context, conn *ops.Conn, q DeletionRequest) (Delet
 
 func topicDeletion(t kadm.TopicDetail, settings Settings, spans map[int32]span) (TopicDeletion, topicLoss) {
 	d := TopicDeletion{Topic: t.Topic, ID: t.ID, Partitions: len(t.Partitions), Uncounted: len(t.Partitions) - len(spans),
-		AtMost: settings.IsCompacted(), Named: settings.Waiting().Groups, LikelyRefusal: refuseInternal(t, "deleted")}
+		AtMost: settings.IsCompacted() || settings.IsRemoved(PolicyKey), Named: settings.Waiting().Groups,
+		LikelyRefusal: refuseInternal(t, "deleted")}
 	for _, p := range t.Partitions {
 		d.Brokers = append(d.Brokers, p.Replicas...)
 	}

@@ -178,6 +178,17 @@ func (s Settings) shortenedDelays(changes []kadm.AlterConfig) (keys []string) {
 	return keys
 }
 
+// CompactsSooner reports whether the changes lower min.compaction.lag.ms of a compacted topic.
+func (s Settings) CompactsSooner(changes []kadm.AlterConfig) bool {
+	return slices.Contains(s.shortenedDelays(changes), MinLagKey)
+}
+
+// MinLagAfter returns min.compaction.lag.ms once the changes are applied, or 0 if it is unknown.
+func (s Settings) MinLagAfter(changes []kadm.AlterConfig) time.Duration {
+	ms, _ := strconv.ParseInt(s.after(changes)(MinLagKey), 10, 64)
+	return time.Duration(min(max(ms, 0), int64(math.MaxInt64/time.Millisecond))) * time.Millisecond
+}
+
 // ineffectiveLimits returns the keys of the retention limits that the changes set although cleanup.policy is only
 // "compact".
 func (s Settings) ineffectiveLimits(changes []kadm.AlterConfig) (keys []string) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -84,6 +86,10 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 			why = "the brokers keep their own state there, and compaction removes what is outdated"
 		}
 		return Trim{}, fmt.Errorf("%s %w: %s", display.Clean(q.Topic), ErrNoTrim, why)
+	}
+	if settings.IsRemoved(PolicyKey) && !strings.Contains(settings.Values[PolicyKey], "delete") {
+		return Trim{}, fmt.Errorf("%s %w: its cleanup.policy was removed, and still keeps all records. To end that, run `%s`",
+			display.Clean(q.Topic), ErrNoTrim, shell.Holdfast("topic alter", q.Topic).With("--set", PolicyKey+"=delete"))
 	}
 	t.AtMost, t.Waiting = settings.IsCompacted(), settings.Waiting()
 	from, to, lost := map[int32]int64{}, map[int32]int64{}, map[int32]loss{}

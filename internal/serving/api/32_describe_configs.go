@@ -109,6 +109,10 @@ func (a *API) describeResource(r *Request, q *wire.DescribeConfigsRequest,
 		if t.Mirror.IsCopying() {
 			list = append(list, describedCopying(t.Mirror))
 		}
+		if policy.Pauses(image.Config(meta.ClusterResource())) {
+			key := config.Key{Name: mirrorcall.PausedKey, Type: config.Bool, Doc: "Whether the cluster has deletion.paused."}
+			list = append(list, config.Described{Key: key, Value: new("true"), Source: config.SourceDefault, ReadOnly: true})
+		}
 		list = append(list, a.describedRemoved(t)...)
 	case wire.ConfigResourceTypeBroker:
 		if in.ResourceName != "" {
@@ -187,7 +191,7 @@ func clusterDefaults(in []config.Described) (out []config.Described) {
 // isStatusEntry reports whether a described entry of a topic reports its state, and is not a setting.
 func isStatusEntry(name string) bool {
 	key, isRemoved := strings.CutPrefix(name, policy.RemovedPrefix)
-	return isRemoved && policy.MayOutlastRemoval(key) || name == mirrorcall.CopyingKey
+	return isRemoved && policy.MayOutlastRemoval(key) || name == mirrorcall.CopyingKey || name == mirrorcall.PausedKey
 }
 
 // isFromCommand reports whether one of Holdfast's commands asks, directly or through another broker.

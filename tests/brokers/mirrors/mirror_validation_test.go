@@ -24,8 +24,9 @@ func TestMirrorSchemas_ValidationBeginsWithThePromotion(t *testing.T) {
 			t.Errorf("without the subject, the obstacles are %v", p.Obstacles)
 		}
 		for _, how := range []cutover.Promotion{{Force: true}, {AllowsMissingSchemas: true}} {
-			if p := s.Plan(how); len(p.Obstacles) != 0 || len(p.NoSubjects) != 1 {
-				t.Errorf("%+v: the obstacles are %v, and the warnings %v", how, p.Obstacles, p.NoSubjects)
+			p := s.Plan(how)
+			if len(p.Obstacles) != 0 || len(p.NoSubjects)+len(p.Unvalidated) != 1 || (len(p.Unvalidated) == 1) != how.Force {
+				t.Errorf("%+v: the obstacles are %v, the warnings %v, and it turns off %v", how, p.Obstacles, p.NoSubjects, p.Unvalidated)
 			}
 		}
 		s.TargetRegistry.Register("orders-value", fixture.OrderSchema(1))
