@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -37,6 +38,10 @@ type LoopbackOptions struct {
 	Secure  bool     // Secure requires clients to authenticate and enforces ACLs. The user "admin" is a super user.
 	NoACLs  bool     // NoACLs, together with Secure, requires authentication but does not enforce ACLs.
 	Set     []string // Set lists extra settings for every broker, as KEY=VALUE.
+	// Controllers is the number of dedicated controllers. They come after the brokers, and have no entry in Addresses.
+	Controllers int
+	// SetOnBrokers is like Set, but leaves out the dedicated controllers.
+	SetOnBrokers []string
 	// Level is the highest feature level that the brokers support. Zero means the highest level of this build.
 	Level meta.FeatureLevel
 	// Node, if not nil, changes the options of each broker before it starts.
@@ -64,7 +69,8 @@ type Loopback struct {
 func StartLoopback(t testing.TB, o LoopbackOptions) *Loopback {
 	t.Helper()
 	skipInShort(t)
-	c := &Loopback{T: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
+	o.Brokers = max(1, o.Brokers)
+	c := &Loopback{T: t, dir: t.TempDir(), nodes: make([]*node.Node, o.Brokers+o.Controllers)}
 	c.disks = make([]disk, len(c.nodes))
 	c.networks = make([]network, len(c.nodes))
 	c.Must(os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)), 0o600))
@@ -80,8 +86,9 @@ func StartLoopback(t testing.TB, o LoopbackOptions) *Loopback {
 		all.Go(func() { c.nodes[i], failed[i] = c.start(i, o) })
 	}
 	all.Wait()
-	for i, err := range failed {
-		c.Must(err)
+	c.Must(errors.Join(failed...))
+	c.Addresses = c.Addresses[:o.Brokers]
+	for i := range c.Addresses {
 		c.Addresses[i] = c.nodes[i].Listeners()[0].Advertised.String()
 	}
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addresses...), kgo.MetadataMinAge(10 * time.Millisecond), kgo.DisableClientMetrics()}
@@ -92,7 +99,7 @@ func StartLoopback(t testing.TB, o LoopbackOptions) *Loopback {
 	c.Admin = kadm.NewClient(c.Client)
 	c.Await("all brokers are live", func() bool {
 		m, err := c.Admin.Metadata(t.Context()) // BrokerMetadata would keep returning its first, cached result.
-		return err == nil && len(m.Brokers) == len(c.nodes)
+		return err == nil && len(m.Brokers) == o.Brokers
 	})
 	if o.Secure && !o.NoACLs {
 		c.enforce()
@@ -161,6 +168,14 @@ func (c *Loopback) start(i int, o LoopbackOptions) (*node.Node, error) {
 			"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", "listener.name.sasl_plaintext.plain.sasl.jaas.config="+
 				`org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="`+Password+`";`)
 	}
+	if i < o.Brokers {
+		lines = append(lines, o.SetOnBrokers...)
+	} else {
+		lines = append(lines, "process.roles=controller")
+	}
+	if i < o.Brokers && o.Controllers > 0 {
+		lines = append(lines, "process.roles=broker")
+	}
 	values := map[string]string{}
 	for _, line := range append(lines, o.Set...) {
 		key, value, _ := strings.Cut(line, "=")
@@ -215,6 +230,9 @@ func (c *Loopback) Dir(i int) string { return filepath.Join(c.dir, fmt.Sprint(i)
 
 // URL returns the base URL of the admin listener of the broker with index i.
 func (c *Loopback) URL(i int) string { return "http://" + c.nodes[i].AdminAddress() }
+
+// Metadata returns the metadata image of the first broker.
+func (c *Loopback) Metadata() *meta.Image { return c.nodes[0].PeekMetadata() }
 
 // Stop stops the broker with index i immediately, without a controlled shutdown.
 func (c *Loopback) Stop(i int) {
