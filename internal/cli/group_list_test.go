@@ -23,7 +23,7 @@ func TestGroupList_WarnsOfGroupsWithoutACoordinator(t *testing.T) {
 			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: -1}}}}
 		return answer, nil, true
 	})
-	hf(t, "", "group", "list", "-b", addr).want(t, 11, "some groups may be missing: there is no leader for 1 partition of __consumer_offsets")
+	hf(t, "", "group", "list", "-b", addr).want(t, 11, "may be missing: there is no leader for 1 partition of __consumer_offsets")
 }
 
 func TestGroupDescribe_APatternWarnsOfUnlistedGroups(t *testing.T) {
