@@ -45,7 +45,7 @@ func writeStandbyWithoutSubjects(p *page, s mirrorcall.Status, missing []cutover
 	switch {
 	case len(missing) == 0:
 	case s.SetsAtPromotion:
-		p.Line("  Without its subjects, a promotion is refused, and one with --force turns the validation off. " +
+		p.Line("  Without its subjects, a planned promotion is refused, and a failover turns the validation off. " +
 			"`holdfast schema import URL` gets them.")
 	default:
 		p.Line("  Without its subjects, a promoted topic refuses every write. `holdfast schema import URL` gets them.")

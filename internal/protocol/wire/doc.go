@@ -81,6 +81,7 @@
 //	share_groups.go     the figures and troubles of share-partitions
 //	group_history.go    the tag for a group's recent rebalances
 //	missed.go           the causes of a group's gaps
+//	listing.go          the tags that say what a list or an OffsetFetch leaves out
 //
 // KIPs: 482 (flexible versions), 511 (ApiVersions header), 516 (topic ids).
 package wire

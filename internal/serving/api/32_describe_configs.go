@@ -109,10 +109,7 @@ func (a *API) describeResource(r *Request, q *wire.DescribeConfigsRequest,
 		if t.Mirror.IsCopying() {
 			list = append(list, describedCopying(t.Mirror))
 		}
-		if policy.Pauses(image.Config(meta.ClusterResource())) {
-			key := config.Key{Name: mirrorcall.PausedKey, Type: config.Bool, Doc: "Whether the cluster has deletion.paused."}
-			list = append(list, config.Described{Key: key, Value: new("true"), Source: config.SourceDefault, ReadOnly: true})
-		}
+		list = append(list, describedPause(image)...)
 		list = append(list, a.describedRemoved(t)...)
 	case wire.ConfigResourceTypeBroker:
 		if in.ResourceName != "" {
@@ -160,6 +157,15 @@ func describedCopying(m *meta.Mirror) config.Described {
 	}
 	key := config.Key{Name: mirrorcall.CopyingKey, Type: config.String, Doc: "What still copies records into the topic."}
 	return config.Described{Key: key, Value: &value, Source: config.SourceDefault, ReadOnly: true}
+}
+
+// describedPause returns the entry that tells a mirror link of deletion.paused, or nothing if that is not set.
+func describedPause(image *meta.Image) []config.Described {
+	if !policy.Pauses(image.Config(meta.ClusterResource())) {
+		return nil
+	}
+	key := config.Key{Name: mirrorcall.PausedKey, Type: config.Bool, Doc: "Whether the cluster has deletion.paused."}
+	return []config.Described{{Key: key, Value: new("true"), Source: config.SourceDefault, ReadOnly: true}}
 }
 
 // leastFactor is the smallest replication factor that a min ISR is derived from in
