@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/ops/resend"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/listing"
 )
 
 func (a *app) groupCommand() *cobra.Command {
@@ -79,22 +80,18 @@ func (a *app) groupDescribeCommand() *cobra.Command {
 }
 
 // matchingGroups are the groups that names and patterns choose.
-func (a *app) matchingGroups(ctx context.Context, adm *kadm.Client, names []string) (_ []string, isComplete bool, _ error) {
+func (a *app) matchingGroups(ctx context.Context, names []string) (_ []string, isComplete bool, _ error) {
 	if !slices.ContainsFunc(names, command.IsPattern) {
 		return names, true, nil
 	}
 	short, cancel := context.WithTimeout(ctx, describeMax)
 	defer cancel()
-	all, err := adm.ListGroups(short)
-	if err != nil && len(all) == 0 {
+	all, err := listing.Groups(short, a.Client)
+	if err != nil {
 		return nil, false, err
 	}
-	var silent []kadm.ShardError
-	if some, partly := errors.AsType[*kadm.ShardErrors](err); partly {
-		silent = some.Errs
-	}
-	names, err = command.Matching(names, all.Groups(), "group")
-	return names, a.warnOfUnlistedGroups(ctx, silent), err
+	names, err = command.Matching(names, all.Names(), "group")
+	return names, a.warnOfCoverage(all.Coverage), err
 }
 
 // coordinatorMax is how long another broker may take to coordinate the groups of one that
@@ -135,7 +132,7 @@ func (a *app) lags(ctx context.Context, names []string) ([]lag.Group, error) {
 }
 
 func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []string) error {
-	names, isComplete, err := a.matchingGroups(ctx, adm, names)
+	names, isComplete, err := a.matchingGroups(ctx, names)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -116,19 +115,6 @@ func (a *app) warnOfCoverage(c listing.Coverage) (isComplete bool) {
 		a.Talk("warning: some groups may be missing: %v", c.Unchecked)
 	}
 	return c.Missing == nil
-}
-
-// warnOfUnlistedGroups is warnOfCoverage for a caller that knows only which brokers have not answered its list.
-func (a *app) warnOfUnlistedGroups(ctx context.Context, silent []kadm.ShardError) (isComplete bool) {
-	var c listing.Coverage
-	for _, x := range silent {
-		c.Missing, c.Silent = x.Err, append(c.Silent, listing.Silent{Broker: x.Broker.NodeID, Err: x.Err})
-	}
-	if len(silent) == 0 {
-		_, coverage, err := a.source(describeMax).ListNames(ctx, describeMax)
-		c, c.Missing = coverage, cmp.Or(err, coverage.Missing)
-	}
-	return a.warnOfCoverage(c)
 }
 
 // explainUnknownLags prints one line for each reason why a lag is shown as "?".

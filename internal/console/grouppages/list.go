@@ -40,7 +40,7 @@ type listView struct {
 	Silent              []int32
 	Made                time.Time
 	Pace                time.Duration
-	Uncoordinated       int
+	Uncoordinated       string
 	Unlisted, Uncounted int
 	// Topic is the topic that the list is restricted to. AllTopics is the URL without that restriction.
 	Topic, AllTopics string

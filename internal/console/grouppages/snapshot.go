@@ -34,7 +34,7 @@ type groupsSnapshot struct {
 	// computed.
 	unlisted, uncounted int
 	unresponsive        []int32 // unresponsive lists the brokers that did not respond, whose groups are missing.
-	uncoordinated       int     // uncoordinated counts the leaderless __consumer_offsets partitions, whose groups are missing.
+	uncoordinated       string  // uncoordinated says why groups may be missing although all brokers have answered.
 }
 
 // summary holds the properties of a group by which the group list is filtered and sorted.
@@ -69,19 +69,19 @@ func (x *snapshotLimiter) snapshotFor(r *console.Request) (groupsSnapshot, time.
 	p, err := console.Cached(r, "groups", pace, func(ctx context.Context) (p groupsSnapshot, err error) {
 		counting, cancel := context.WithTimeout(ctx, countTimeout)
 		defer cancel()
-		listed, silent, err := source(r).ListWithoutLag(counting, queryTimeout)
+		listed, coverage, err := source(r).ListNames(counting, queryTimeout)
 		if err != nil {
 			return p, err
 		}
-		for _, s := range silent {
-			p.unresponsive = append(p.unresponsive, s.Broker.NodeID)
+		for _, s := range coverage.Silent {
+			p.unresponsive = append(p.unresponsive, s.Broker)
+		}
+		if doubt := coverage.Doubt(); doubt != nil && len(coverage.Silent) == 0 {
+			p.uncoordinated = doubt.Error()
 		}
 		size := p.count(counting, source(r), listed)
 		p.made = clock.Now()
 		x.charge(p.made, size)
-		if r.SeesCluster() {
-			p.uncoordinated, err = lag.Uncoordinated(ctx, r.Admin)
-		}
 		return p, err
 	})
 	return p, pace, err

@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/leaders"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/listing"
 )
 
@@ -92,30 +91,6 @@ func (s Source) ListNames(ctx context.Context, timeout time.Duration, states ...
 		}
 	}
 	return list, found.Coverage, nil
-}
-
-// ListWithoutLag is like ListNames, but returns only the brokers that have not answered.
-func (s Source) ListWithoutLag(ctx context.Context, timeout time.Duration) (list []Group, silent []kadm.ShardError, err error) {
-	list, coverage, err := s.ListNames(ctx, timeout)
-	for _, x := range coverage.Silent {
-		silent = append(silent, kadm.ShardError{Err: x.Err, Broker: kadm.BrokerDetail{NodeID: x.Broker}})
-	}
-	return list, silent, err
-}
-
-// Uncoordinated counts the partitions of __consumer_offsets that have no leader. The count is 0 if the user may not describe
-// that topic.
-func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err error) {
-	m, err := adm.Metadata(ctx, kafka.OffsetsTopic)
-	if IsDenied(err) {
-		return 0, nil
-	}
-	for _, p := range m.Topics[kafka.OffsetsTopic].Partitions {
-		if p.Leader < 0 {
-			partitions++
-		}
-	}
-	return partitions, err
 }
 
 // Lags describes the named groups with their lags in records, in the order of `names`. Every group that is not a
