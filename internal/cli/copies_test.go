@@ -227,7 +227,7 @@ func TestCopies_BehaveLikeTheOriginal(t *testing.T) {
 		if got := copied["what halves reads"]; got != "[0 0]" { // A copy cannot know that the group would have skipped these records.
 			t.Errorf("after the %s, halves reads from %s, want the start of both partitions", way, got)
 		}
-		if !strings.Contains(said[way], "and so it is here for all topics") {
+		if !strings.Contains(said[way], "the copy keeps that pause for all topics here") {
 			t.Errorf("the %s does not say that deletion stays paused", way)
 		}
 	}

@@ -38,7 +38,7 @@ func ReadProperties(s Streams, name string) ([]config.Setting, error) {
 func (s Streams) ReadInput(name string, most int64) ([]byte, error) {
 	data, err := s.readStart(name, most+1)
 	if int64(len(data)) > most {
-		return nil, fmt.Errorf("%s has more than %d bytes", name, most)
+		return nil, fmt.Errorf("%s has more than %d bytes, which is the limit: check that it is the right file, or split it", name, most)
 	}
 	return data, err
 }

@@ -275,7 +275,7 @@ func (s *source) next() (input, error) {
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the input ends in the middle of a record")
 	}
-	return in, fmt.Errorf("input %s: %w; nothing after it was sent", in.where, err)
+	return in, fmt.Errorf("input %s: %w; nothing from there on was sent", in.where, err)
 }
 
 // A record's input may be several times its size, because JSON writes a byte with up to six characters. Within
@@ -302,7 +302,8 @@ func (s *source) tooLong(where string) error {
 	if csv, ok := s.parser.(*csvParser); ok && csv.in.cutRow {
 		where, what = fmt.Sprintf("line %d", csv.in.rowLine), `a value starts with " and does not end`
 	}
-	return fmt.Errorf("input %s: %s within %s; nothing from there on was sent", where, what, units.Size(int64(s.recordMax)))
+	return fmt.Errorf("input %s: %s within %s; nothing from there on was sent. Check the separators and quotes, or raise the "+
+		"topic's max.message.bytes", where, what, units.Size(int64(s.recordMax)))
 }
 
 // skips reports whether the record that was just read is a blank line to leave out.

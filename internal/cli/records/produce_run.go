@@ -393,7 +393,7 @@ func (p *producing) finish(end ending) error {
 		p.keepUnread()
 	}
 	if p.keep != nil {
-		keepErr = p.settle(complete, counts[produce.Refused])
+		keepErr = p.settle(complete, counts[produce.Refused] > 0 || end.read != nil && !end.unread)
 	}
 	code := command.ExitFailed
 	var f *failure.Failure
@@ -469,14 +469,14 @@ func (p *producing) stuck(end ending, counts [3]int64) bool {
 }
 
 // settle leaves the unacked file as its reader expects it.
-func (p *producing) settle(complete bool, refusals int64) error {
+func (p *producing) settle(complete, isRefused bool) error {
 	left, err := p.keep.settle(complete)
 	if err != nil {
 		return fmt.Errorf("keep the input that was not acknowledged: %w", err)
 	}
 	if left > 0 {
 		condition := ""
-		if refusals > 0 {
+		if isRefused {
 			condition = "once the reason for the refusal is fixed, "
 		}
 		p.app.Talk("%d bytes of input were not acknowledged and are in %s; %s`%s` sends them", left, p.keep.path, condition,

@@ -18,7 +18,7 @@ func MayAdoptPause(image *meta.Image, link string) bool {
 
 // These texts tell an operator what becomes of the original's deletion.paused at a copy.
 const (
-	PauseKept = "deletion is paused in the original cluster, and so it is here for all topics, until " +
+	PauseKept = "deletion is paused in the original cluster, and the copy keeps that pause for all topics here, until " +
 		"`holdfast cluster config set --delete deletion.paused`"
 	PauseNotKept = "deletion is paused in the original cluster, and not here, where that would cover other topics too. To keep " +
 		"the records that retention and compaction would delete, first run `holdfast cluster config set deletion.paused=true`"
