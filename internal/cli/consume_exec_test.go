@@ -235,6 +235,6 @@ func execOfTheGuide(q queue) {
 		q.t.Fatalf("the guide has another example: %v", err)
 	}
 	q.fill(0)
-	hf(q.t, "2\n", q.args("produce", q.name)...).want(q.t, 0)
+	hf(q.t, "2\n", q.args("produce", q.name)...).mustSucceed(q.t)
 	q.run(q.worker("-n", "1", "--exec", line)...).want(q.t, 0).prints(q.t, "4\n")
 }

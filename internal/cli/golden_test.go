@@ -134,5 +134,6 @@ func TestGolden_Errors(t *testing.T) {
 		"group describe gone", "group delete gone --yes", "group seek g", "group seek g --to start", "group seek g --to 1:2", "group offset-delete g", "topic list -O xml", "topic list -X x=1")
 	offline := transcript(t, "", "topik", "topic lst", "topic create", "topic list --nonsense", "topic list -b 127.0.0.1:1", "topic list -b nowhere.invalid:9092", "completion foo",
 		"server", "server --set x", "server --log-format xml", "dev", "config check /nonexistent", "log check /nonexistent", "log dump /nonexistent", "profile show")
+	online = regexp.MustCompile(`(?m)^waiting for .*\n`).ReplaceAllString(online, "") // These lines depend on timing.
 	golden(t, "errors", online+offline)
 }

@@ -54,8 +54,16 @@ func (q queue) run(args ...string) result {
 func (q queue) fill(records int) {
 	q.t.Helper()
 	in, _ := numbers(records)
-	q.run("topic", "create", q.name, "-p", "1").want(q.t, 0)
-	hf(q.t, in, q.args("produce", q.name)...).want(q.t, 0)
+	q.run("topic", "create", q.name, "-p", "1").mustSucceed(q.t)
+	hf(q.t, in, q.args("produce", q.name)...).mustSucceed(q.t)
+}
+
+// mustSucceed ends the test if a step of its set-up has failed, because a consumer would wait for ever.
+func (r result) mustSucceed(t *testing.T) {
+	t.Helper()
+	if r.code != 0 {
+		t.Fatalf("status %d, want 0\nstdout: %s\nstderr: %s", r.code, r.out, r.err)
+	}
 }
 
 func (q queue) worker(more ...string) []string {

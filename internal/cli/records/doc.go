@@ -20,6 +20,7 @@
 //
 //	commands.go              the commands that this package adds
 //	produce.go               produce: flags, client options, connecting
+//	produce_topic.go         produce: waiting for a topic that was just created
 //	produce_run.go           produce: reading, sending, waiting, counting
 //	produce_input.go         produce: splitting the input into records, with their input positions
 //	produce_jsonl.go         produce -f jsonl

@@ -261,6 +261,9 @@ func (p *producing) connect(ctx context.Context) error {
 			if topics, err = adm.ListTopicsWithInternal(try, p.o.input.Topic); err == nil {
 				err = topics.Error()
 			}
+			if errors.Is(err, kerr.UnknownTopicOrPartition) && p.awaitNewTopic(try) {
+				err = nil
+			}
 			if err == nil {
 				p.fit(try, adm)
 			}
