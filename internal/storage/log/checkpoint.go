@@ -158,11 +158,8 @@ func (l *Log) store(p snapshot, closing bool) error {
 	}
 	// Before any segment is sealed: recovery does not look for epochs in those.
 	// What the file says beyond the end that a crash leaves, recovery drops.
-	if !l.hasEpochs(p.epochs) {
-		if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameEpochs), p.epochs.Encode()); err != nil {
-			return fmt.Errorf("write leader epochs: %w", err)
-		}
-		l.disk.epochsStored, l.disk.epochsUnsure = p.epochs, false
+	if err := l.storeEpochs(p.epochs); err != nil {
+		return err
 	}
 	if err := l.storeGiven(p.given); err != nil {
 		return fmt.Errorf("write what was given up: %w", err)
@@ -207,6 +204,18 @@ func (l *Log) store(p snapshot, closing bool) error {
 		l.changed() // if nothing comes until the next one, that gives memory back
 	}
 	return l.rest()
+}
+
+// storeEpochs writes the file of leader epochs, unless it already holds these.
+func (l *Log) storeEpochs(epochs logfile.Epochs) error {
+	if l.hasEpochs(epochs) {
+		return nil
+	}
+	if err := vfs.WriteFile(l.fsys, path.Join(l.dir, logfile.NameEpochs), epochs.Encode()); err != nil {
+		return fmt.Errorf("write leader epochs: %w", err)
+	}
+	l.disk.epochsStored, l.disk.epochsUnsure = epochs, false
+	return nil
 }
 
 // giveBack frees what only a log needs that is written to.
@@ -303,8 +312,9 @@ func (l *Log) extend(s *Segment, suffix string, p []byte, at int64, how extensio
 	return nil
 }
 
-// saveState notes what is durable now.
-func (l *Log) saveState(p snapshot) error {
+// noteOf returns the note of a checkpoint. Unless isIndexed is true, no index file matches the note, so that recovery
+// reads the active segment.
+func (l *Log) noteOf(p snapshot, isIndexed bool) logfile.State {
 	s := p.active
 	l.mu.Lock()
 	offsets, times := &s.index.offsets, &s.index.times
@@ -313,11 +323,16 @@ func (l *Log) saveState(p snapshot) error {
 		MaxTimestamp: p.known.maxTimestamp, MaxLast: p.known.maxLast, Transactional: p.known.transactions != nil,
 		Index: int32(offsets.stored), Times: int32(times.stored), IndexCRC: offsets.crc, TimesCRC: times.crc}
 	l.mu.Unlock()
-	if !l.hasEpochs(p.epochs) {
-		// On a full disk the note may go ahead of the leader epochs. Index files
-		// that it does not match let recovery read the segment, and them in it.
+	if !isIndexed {
 		note.Index, note.Times, note.IndexCRC = 0, 0, ^uint32(0)
 	}
+	return note
+}
+
+// saveState notes what is durable now.
+func (l *Log) saveState(p snapshot) error {
+	// On a full disk the note may go ahead of the leader epochs. Recovery then has to find them in the segment.
+	note := l.noteOf(p, l.hasEpochs(p.epochs))
 	// After a power cut the note of the checkpoint before may be back. It is as true, and
 	// the recovery point that the caller stored reaches further; but not above a cut that
 	// is remembered.

@@ -123,9 +123,8 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	}
 	l.disk.pointSaved = false
 	p := l.capture()
-	if err := l.store(p, true); err != nil {
+	if err := l.storeTruncated(p); err != nil {
 		return err
 	}
-	l.disk.point = p.end
-	return nil
+	return l.storeExpendable(p)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"slices"
 
 	"holdfast/internal/platform/vfs"
@@ -121,17 +122,56 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 	if err := l.transactions.truncateIndex(s); err != nil {
 		return err
 	}
-	// A checkpoint whose note is synced: an older note speaks of a recovery point
-	// above the cut and must not come back.
 	p := l.capture()
-	if err := l.store(p, true); err != nil {
+	if err := l.storeTruncated(p); err != nil {
 		return err
 	}
 	if err := l.storeManifest(); err != nil {
 		return err
 	}
-	l.disk.point, l.disk.cutAge = p.end, 0
-	return l.storeBounds(logfile.Bounds{Start: l.disk.bounds.Start, Cut: end})
+	if err := l.storeBounds(logfile.Bounds{Start: l.disk.bounds.Start, Cut: end}); err != nil {
+		return err
+	}
+	err := l.storeExpendable(p)
+	l.disk.cutAge = 0
+	return err
+}
+
+// storeTruncated writes the part of a checkpoint without which a truncated log cannot continue. Above all that is the
+// note, because the older one has a recovery point above the truncation. The new note matches no index file, so that
+// recovery reads the active segment.
+func (l *Log) storeTruncated(p snapshot) error {
+	err := l.storeEpochs(p.epochs)
+	if harmless(err) { // Recovery rebuilds a missing file, but would believe an outdated one.
+		l.disk.epochsUnsure = true
+		name := path.Join(l.dir, logfile.NameEpochs)
+		err = errors.Join(removeIfThere(l.fsys, name+logfile.SuffixTmp), removeIfThere(l.fsys, name), l.fsys.SyncDir(l.dir))
+	}
+	if err != nil {
+		return err
+	}
+	if err := l.storeGiven(p.given); err != nil {
+		return fmt.Errorf("write what was given up: %w", err)
+	}
+	if err := l.Sync(); err != nil {
+		return err
+	}
+	if err := logfile.WriteState(l.fsys, l.dir, l.noteOf(p, false).Encode(l.key), true); err != nil {
+		return err
+	}
+	l.disk.point, l.disk.pointSaved = p.end, false
+	return nil
+}
+
+// storeExpendable completes the checkpoint that storeTruncated began with the files that recovery can rebuild, such as
+// indexes and producer tables. If the disk is full, it leaves them to the next checkpoint.
+func (l *Log) storeExpendable(p snapshot) error {
+	err := l.store(p, true)
+	if harmless(err) {
+		l.changed()
+		return nil
+	}
+	return err
 }
 
 // boundary finds the position of the first batch of s that does not end at or
