@@ -5,9 +5,12 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
 
@@ -29,6 +32,21 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 	}
 	slices.Sort(places)
 	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), healthcheck.ListNames(places))
+}
+
+// failedReplicas returns a health check that lists the open replicas that take no records any more.
+func failedReplicas(replicas []*partition.Partition) []finding.Finding {
+	var places []string
+	for _, p := range replicas {
+		if err := p.Failure(); err != nil {
+			places = append(places, fmt.Sprintf("%s-%d: %v", p.Topic(), p.ID().Partition, err))
+		}
+	}
+	if len(places) == 0 {
+		return nil
+	}
+	return []finding.Finding{finding.ReplicasFailed.Newf("%s no records until the broker restarts: %s",
+		units.PluralAs(len(places), "replica takes", "replicas take"), healthcheck.ListNames(places))}
 }
 
 // corrupt names the records that are corrupt here, and what can be done.

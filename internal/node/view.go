@@ -213,7 +213,8 @@ func (n *Node) checks() []finding.Finding {
 		out = append(out, finding.CorruptData.New(n.corrupt(segments)))
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
-	out = append(out, diverged(withoutDeleted(n.broker.Partitions()))...)
+	replicas := withoutDeleted(n.broker.Partitions())
+	out = slices.Concat(out, diverged(replicas), failedReplicas(replicas))
 	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
 	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)

@@ -75,6 +75,9 @@ var (
 		Check: "logs", Cause: "logs-closed", Alert: "HoldfastPartitionsUnopened",
 		Meaning: "Logs cannot be opened.",
 		Remedy:  "Correct the file permissions, which needs no restart, or run the printed `topic recover`."})
+	ReplicasFailed = partitions.declare(Kind{Code: "replicas-failed", Severity: Problem, Check: "failed replicas",
+		Meaning: "The replicas take no records. Another in-sync replica leads, if there is one.",
+		Remedy:  "Correct the cause in the line, then restart the broker."})
 	TopicNameCollision = partitions.declare(Kind{Code: "topic-name-collision", Severity: Problem, Check: "topic names",
 		Meaning: "Two topics map to one directory name.",
 		Remedy:  "Delete the named one, and create it under another name."})

@@ -25,16 +25,17 @@ type kindEffect struct {
 }
 
 var kindEffects = map[*finding.Kind]kindEffect{
-	finding.NotServing:    {availability: Joining, unreliable: true},
-	finding.NotAdmitted:   {availability: Joining, unreliable: true},
-	finding.WaitsToStop:   {availability: Leaving},
-	finding.CutOff:        {}, // For a broker that most others cannot reach, the broken peer links decide its availability instead.
-	finding.StorageFailed: {availability: Unwritable, unreliable: true},
-	finding.DiskFull:      {availability: Unwritable, unreliable: true},
-	finding.DiskHangs:     {availability: Unwritable, unreliable: true},
-	finding.LogsClosed:    {unreliable: true},
-	finding.CorruptData:   {unreliable: true},
-	finding.Diverged:      {unreliable: true},
+	finding.NotServing:     {availability: Joining, unreliable: true},
+	finding.NotAdmitted:    {availability: Joining, unreliable: true},
+	finding.WaitsToStop:    {availability: Leaving},
+	finding.CutOff:         {}, // For a broker that most others cannot reach, the broken peer links decide its availability instead.
+	finding.StorageFailed:  {availability: Unwritable, unreliable: true},
+	finding.DiskFull:       {availability: Unwritable, unreliable: true},
+	finding.DiskHangs:      {availability: Unwritable, unreliable: true},
+	finding.LogsClosed:     {unreliable: true},
+	finding.ReplicasFailed: {unreliable: true},
+	finding.CorruptData:    {unreliable: true},
+	finding.Diverged:       {unreliable: true},
 }
 
 // AvailabilityOf returns the worst Availability that any of a broker's checks implies.

@@ -97,6 +97,8 @@ func (nobody) LacksUpTo(_ context.Context, _ kafka.BrokerID, _ kafka.TopicIDPart
 
 // Broker is the set of partitions hosted here. Look-ups are safe at any time.
 type Broker struct {
+	failures failedReplicas
+
 	o     Options
 	table atomic.Pointer[table]
 	// renamed is the newest image while the table lacks a rename of it, and otherwise nil. It is written under mu.
@@ -234,6 +236,7 @@ func New(o Options) *Broker {
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: InitialBlindSpot(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
+		Failed: b.failures.add,
 		Yields: &b.yields, Pace: partition.NewReassignThrottle(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),

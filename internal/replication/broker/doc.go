@@ -47,6 +47,7 @@
 //	proposals.go  the same, to the controller
 //	damaged.go    replicas that have lost records, or do not open: values
 //	damage.go     the same, told to the controller, and filled again
+//	failed.go     replicas that fail while their logs are open
 //	starved.go    followers whose disk is full
 //	cached.go     partitions in page-cache mode: noted before they are
 //	repair.go     the broker's side of package repair, which finds and repairs corrupt records

@@ -72,6 +72,7 @@ func (b *Broker) runReconcile(ctx context.Context) {
 		case <-b.kick:
 			b.reconcile(ctx)
 		case <-retry.C():
+			b.handOverFailed()
 			b.retryOpens(ctx)
 			retry.Reset(retryEvery)
 		}

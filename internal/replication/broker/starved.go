@@ -31,9 +31,8 @@ func (b *Broker) noteStarved(p *partition.Partition) {
 	}
 }
 
-// noteClosed takes down that an in-sync replica's log does not open, though nothing is known to
-// be missing: no permission, no file descriptor, no space. While it leads nobody can read or
-// write.
+// noteClosed takes down that an in-sync replica's log has failed, or does not open for want of permission,
+// file descriptors or space. While it leads nobody can write.
 func (b *Broker) noteClosed(id kafka.TopicIDPartition, state meta.Partition, err error) {
 	if errors.Is(err, datadir.ErrBusy) || !state.InSync(b.o.Self) || len(state.ISR) < 2 || b.o.Controller == nil {
 		return
@@ -53,7 +52,7 @@ func (b *Broker) noteClosed(id kafka.TopicIDPartition, state meta.Partition, err
 // not tried again: the next records that they refuse do that, or the next attempt to open.
 func (b *Broker) leaveISRs(ctx context.Context) {
 	b.leaveISR(ctx, b.mu.starved, false, "the disk is full: followers on this broker have left the ISR, and return by themselves when there is space")
-	b.leaveISR(ctx, b.mu.closed, true, "logs cannot be opened: other in-sync replicas lead; these follow by themselves when the logs can be opened")
+	b.leaveISR(ctx, b.mu.closed, true, "logs cannot be opened or have failed: their replicas leave the ISR, and others lead")
 }
 
 func (b *Broker) leaveISR(ctx context.Context, which map[kafka.TopicIDPartition]struct{}, closed bool, why string) {

@@ -427,7 +427,9 @@ func (p *Partition) appendFailedLocked(err error) AppendResult {
 	if errors.Is(err, log.ErrTooLarge) {
 		return AppendResult{Code: kafka.ErrRecordListTooLarge, Message: err.Error()}
 	}
-	p.mu.failed = err
+	if !p.log.MayRetry(err) {
+		p.failLocked(err)
+	}
 	return AppendResult{Code: kafka.ErrKafkaStorageError, Message: err.Error()}
 }
 

@@ -86,6 +86,9 @@ type Options struct {
 	// Starved, when set, is told that a follower has refused records for want of disk
 	// space. It runs without any lock of the partition, and may come again and again.
 	Starved func(*Partition)
+	// Failed, when set, is told once that Failure may have something to return. It runs without any lock of the
+	// partition and must not wait.
+	Failed func(*Partition)
 	// Unreadable, when set, is told why stored records could not be read. It runs
 	// without any lock of the partition, must not wait, and may come again and again.
 	Unreadable func(*Partition, error)
@@ -188,12 +191,15 @@ type Partition struct {
 		noted kafka.Offset // the high watermark that the data directory was told of last
 		// throttles hold up replicas that are not in sync.
 		throttles throttles
-		durable   kafka.Offset   // exclusive end of the contiguous durable prefix
-		cover     kafka.Offset   // exclusive end of what was appended in page-cache mode
-		failed    error          // nothing is appended or acknowledged any more; for good, but see forgiveLocked
-		commits   waitList       // wait for the high watermark
-		locals    waitList       // wait for this replica's own flush (acks=1 under acks.policy=allow)
-		readers   purgatory.List // consumers that wait for the high watermark
+		durable   kafka.Offset // exclusive end of the contiguous durable prefix
+		cover     kafka.Offset // exclusive end of what was appended in page-cache mode
+		failed    error        // nothing is appended or acknowledged any more; for good, but see forgiveLocked
+
+		hasNewFailure bool // Options.Failed has not been told yet
+
+		commits waitList       // wait for the high watermark
+		locals  waitList       // wait for this replica's own flush (acks=1 under acks.policy=allow)
+		readers purgatory.List // consumers that wait for the high watermark
 		// fetchers are followers that wait for the log to grow; those of them that wait
 		// for the high watermark as well are also watchers.
 		fetchers, watchers purgatory.List
@@ -210,6 +216,7 @@ type outward struct {
 	progressed  func(*Partition)
 	ticks       func(*Partition)
 	starved     func(*Partition)
+	failed      func(*Partition)
 	unreadable  func(*Partition, error)
 	missed      func(*Partition, kafka.Offset)
 	full        *FullFollowers
@@ -301,7 +308,7 @@ func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
 			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
-			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf, evicted: o.Evicted, startWanted: o.StartWanted}
+			totals: o.Totals, yields: o.Yields, tierOf: o.TierOf, evicted: o.Evicted, startWanted: o.StartWanted, failed: o.Failed}
 	}
 	return o
 }

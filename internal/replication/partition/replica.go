@@ -159,7 +159,7 @@ type DivergedBelowHighWatermarkError = isr.DivergedBelowHighWatermarkError
 // of what an operator has given up lets others change the role meanwhile.
 //
 // *DivergedBelowHighWatermarkError: see there. ErrUnfit, *isr.NotDivergingError: the
-// answer is wrong. log.ErrNoSpace, ErrStillElectable: asking again later may help. A
+// answer is wrong. log.ErrNoSpace, ErrStillElectable, those of Log.MayRetry: asking again later may help. A
 // kafka.ErrorCode is the one of the answer. After any other error the log is offline.
 func (p *Partition) Replicate(r Replicated) error {
 	if p.planted.DatesCopiesAnew {
@@ -320,7 +320,7 @@ func (p *Partition) appendReceivedLocked(r Replicated) error {
 		}
 		span, err := p.log.AppendReplica(data[:size], headers[:n], now, r.Dates)
 		if err != nil {
-			if !errors.Is(err, log.ErrNoSpace) {
+			if !errors.Is(err, log.ErrNoSpace) && !p.log.MayRetry(err) {
 				p.failLocked(err)
 			}
 			return fmt.Errorf("replicate %s-%d: %w", p.Topic(), p.id.Partition, err)

@@ -78,6 +78,7 @@ type after struct {
 	progressed bool
 	reporter   Reporter // hears of that; nil: Options.Progressed does
 	starved    bool     // records were refused for want of space
+	failed     bool     // the replica has just failed, see Options.Failed
 	ticks      bool     // time may change what the leader wants, see Partition.Tick
 	// missed is what Options.Missed is told; 0 for nothing.
 	missed kafka.Offset
@@ -99,6 +100,9 @@ func (p *Partition) finish(a *after) {
 	}
 	if a.starved && p.outward.starved != nil {
 		p.outward.starved(p)
+	}
+	if a.failed && p.outward.failed != nil {
+		p.outward.failed(p)
 	}
 	if a.missed > 0 && p.outward.missed != nil {
 		p.outward.missed(p, a.missed)
@@ -168,13 +172,16 @@ func (p *Partition) changeLocked(t Leadership, a *after) {
 		PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
 }
 
+// ErrMetadataOlder fails a replica that is to lead in an epoch which its log has already passed.
+var ErrMetadataOlder = errors.New("the metadata is older than the log")
+
 // beginLocked begins a leadership at the end of the log.
 func (p *Partition) beginLocked(t Leadership, a *after) {
 	p.endTermLocked(t.Epoch, idle, a)
 	p.forgiveLocked()
 	if latest := p.log.LastEpoch(); latest > t.Epoch {
 		// The metadata is older than the log: it was restored, or lost its tail.
-		p.failLocked(fmt.Errorf("the log has leader epoch %d, the metadata says %d", latest, t.Epoch))
+		p.failLocked(fmt.Errorf("%w: the log has leader epoch %d, the metadata says %d", ErrMetadataOlder, latest, t.Epoch))
 		return
 	}
 	p.assignLocked(t)
@@ -313,7 +320,7 @@ func (p *Partition) Failed(err error) {
 
 func (p *Partition) failLocked(err error) {
 	if p.mu.failed == nil {
-		p.mu.failed = err
+		p.mu.failed, p.mu.hasNewFailure = err, !isDiverged(err)
 	}
 }
 
@@ -337,6 +344,17 @@ func (p *Partition) Err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.errLocked()
+}
+
+// Failure is like Err, but returns only what has failed this replica alone, until the broker restarts. It leaves out a
+// divergence, and a failure of the whole data directory.
+func (p *Partition) Failure() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if isDiverged(p.mu.failed) || p.storage.Err() != nil {
+		return nil
+	}
+	return p.mu.failed
 }
 
 func (p *Partition) errLocked() error {

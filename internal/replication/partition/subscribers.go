@@ -97,6 +97,9 @@ func (p *Partition) notify(c Change) {
 // detectChangesLocked compares the partition with the state last reported to subscribers, and adds the differences
 // to a.change. It runs at the end of every change.
 func (p *Partition) detectChangesLocked(a *after) {
+	if p.mu.hasNewFailure {
+		a.failed, p.mu.hasNewFailure = true, false
+	}
 	if len(p.mu.subscribers) == 0 {
 		a.change |= Altered // Stop pushing, because no follower has a fetch session any more.
 		Pushes{p}.changedLocked(a)
