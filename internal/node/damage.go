@@ -1,7 +1,9 @@
 package node
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 
@@ -9,10 +11,23 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
+
+// sayOwner is the advice for a file that the broker may not open.
+const sayOwner = "give the files to the broker's user with chown, which needs no restart"
+
+// deniedFiles returns a health check that lists the files of open logs that the broker may not read.
+func deniedFiles(names []string) []finding.Finding {
+	if len(names) == 0 {
+		return nil
+	}
+	return []finding.Finding{finding.FilesDenied.Newf("permission denied, so their records are not served: %s; %s",
+		healthcheck.ListNames(names), sayOwner)}
+}
 
 // unopened names the partitions whose logs do not open, and what can be done.
 func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
@@ -24,7 +39,11 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 			continue
 		}
 		text := fmt.Sprintf("%s-%d: %v", t.Name, id.Partition, err)
-		if state, ok := image.Partition(id); ok && state.Leader == self {
+		state, ok := image.Partition(id)
+		switch {
+		case errors.Is(err, fs.ErrPermission):
+			text += " (" + sayOwner + ")"
+		case ok && state.Leader == self && !vfs.NoDescriptor(err) && !errors.Is(err, vfs.ErrNoSpace):
 			text += fmt.Sprintf(" (`%s` shows what is missing, and can continue without it)",
 				shell.Holdfast("topic recover", t.Name).With("-p", id.Partition))
 		}

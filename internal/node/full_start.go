@@ -13,6 +13,12 @@ import (
 // quorum election state and its registration, and the quorum accepts no entry unless 1 MiB stays free.
 const startBytes = 2 << 20
 
+// startInodes is the number of free inodes below which a start that finds no space blames the inodes.
+const startInodes = 16
+
+// sayInodes is the advice for a file system that runs out of inodes.
+const sayInodes = "delete small files that are not Holdfast's, or enlarge the file system (`df -i` shows the inodes)"
+
 // releaseReserveIfFull frees the disk space that is reserved for metadata if the disk is too full to start. The
 // broker then serves reads and rejects writes.
 func (n *Node) releaseReserveIfFull() {
@@ -39,6 +45,9 @@ func (n *Node) explainFull(err error) error {
 	isRefused := errors.Is(err, quorum.ErrNoSpace)
 	if !isRefused && !errors.Is(err, vfs.ErrNoSpace) {
 		return err
+	}
+	if free, total := vfs.Inodes(n.o.Env.FS, n.o.DataDir); total > 0 && free < startInodes {
+		return fmt.Errorf("the file system of %s has run out of inodes; %s: %w", n.o.DataDir, sayInodes, err)
 	}
 	free, total, spaceErr := n.o.Env.FS.Space(n.o.DataDir)
 	if spaceErr != nil || isRefused && free >= startBytes { // The full disk may be that of another controller.

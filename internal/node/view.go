@@ -214,7 +214,7 @@ func (n *Node) checks() []finding.Finding {
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	replicas := withoutDeleted(n.broker.Partitions())
-	out = slices.Concat(out, diverged(replicas), failedReplicas(replicas))
+	out = slices.Concat(out, diverged(replicas), failedReplicas(replicas), deniedFiles(n.broker.Denied()))
 	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
 	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)

@@ -32,6 +32,10 @@ func (n *Node) warnings() (list []finding.Finding) {
 		take(healthcheck.FailedProbe(err))
 	}
 	take(finding.OpenFiles.New(n.tooManyLogs()))
+	if inodes := n.dir.ScarceInodes(); inodes != nil {
+		take(finding.FewInodes.Newf("the file system of %s has %d of its %d inodes free, and every new file needs one: %s",
+			n.dir.Path(), inodes.Free, inodes.Total, sayInodes))
+	}
 	for _, w := range n.broker.Settings().Unsafe() {
 		kind := finding.UnsafeSetting
 		if strings.HasPrefix(w.Key, "log.dir") {

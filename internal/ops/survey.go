@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -119,7 +120,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		x := s.brokerFromStatus(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
 		if x.Silent != nil || x.Relayed {
-			x.Listens = a.listens(x.Address)
+			x.Listens, x.LookupError = a.tryAddress(ctx, x.Address)
 		}
 		if x.Silent != nil && !x.Listens {
 			x.UnadvertisedAddress = a.unnamed(ctx, m.Brokers)
@@ -138,6 +139,24 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	}
 	s.MarkStrandedVoters(s.eligibleNonVoters())
 	return s
+}
+
+// tryAddress reports whether something accepts connections at an address. If the DNS lookup of the host fails, it
+// returns the reason too.
+func (a *Conn) tryAddress(ctx context.Context, address string) (listens bool, lookupError string) {
+	var secured Secured
+	if a.Config != nil {
+		secured = a.Config.Secured
+	}
+	conn, err := secured.dialNetwork(context.WithoutCancel(ctx), "tcp", address)
+	if lookup, isDNS := errors.AsType[*net.DNSError](err); isDNS {
+		return false, display.Clean(lookup.Err)
+	}
+	if err != nil {
+		return false, ""
+	}
+	_ = conn.Close() // Nothing was sent.
+	return true, ""
 }
 
 // listedEndpoints returns the admin endpoints of the brokers in the client's metadata. Brokers whose addresses are

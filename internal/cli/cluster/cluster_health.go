@@ -103,9 +103,13 @@ func (a *app) printHealth(h health.Health) error {
 		if !h.Healthy {
 			verdict = "NOT healthy"
 		}
-		fmt.Fprintf(out, "%s: %s, %s of %s; %d without a leader, %s writes, %d with a replica not in sync\n", verdict,
+		unknown := ""
+		if h.Unknown > 0 {
+			unknown = fmt.Sprintf(", %d unknown", h.Unknown)
+		}
+		fmt.Fprintf(out, "%s: %s, %s of %s; %d without a leader, %s writes, %d with a replica not in sync%s\n", verdict,
 			units.Plural(h.Brokers, "broker"), units.Plural(h.Partitions, "partition"), units.Plural(h.Topics, "topic"), h.Leaderless,
-			units.PluralAs(h.Refusing, "that refuses", "that refuse"), h.UnderReplicated)
+			units.PluralAs(h.Refusing, "that refuses", "that refuse"), h.UnderReplicated, unknown)
 		reasons := h.Summary
 		if wide {
 			reasons = h.Reasons

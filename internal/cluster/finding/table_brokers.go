@@ -40,6 +40,10 @@ var (
 		Lines:   []string{"broker ... tells clients to connect to ..., but nothing answers there"},
 		Meaning: "Clients cannot reach the broker.",
 		Remedy:  "Correct `advertised.listeners`, and restart the broker."})
+	NameUnresolved = brokers.declare(Kind{Code: "name-unresolved", Severity: Problem,
+		Lines:   []string{"broker ... tells clients to connect to ..., but the DNS lookup of that name fails here"},
+		Meaning: "Clients on the command's machine cannot open new connections to the broker.",
+		Remedy:  "Repair the DNS. If the name is wrong, correct `advertised.listeners`."})
 	AddressTaken = brokers.declare(Kind{Code: "address-taken", Severity: Problem,
 		Lines:   []string{"broker ... tells clients to connect to ..., but ... answers there"},
 		Meaning: "Clients reach the wrong server.",

@@ -29,6 +29,9 @@ var (
 		Check: "disk space", Cause: "disk-full", Alert: "HoldfastDiskFull",
 		Meaning: "The broker takes no writes.",
 		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
+	FewInodes = disks.declare(Kind{Code: "few-inodes", Severity: Warning, Check: "inodes",
+		Meaning: "The file system is running out of inodes. Without one, the broker can create no file, as on a full disk.",
+		Remedy:  "Delete small files that are not Holdfast's, or enlarge the file system."})
 	VolatileFileSystem = disks.declare(Kind{Code: "volatile-file-system", Severity: Warning,
 		Check: "file system", Cause: "temporary-directory",
 		Meaning: "The data directory is in memory, or in a container without a volume.",
@@ -75,6 +78,9 @@ var (
 		Check: "logs", Cause: "logs-closed", Alert: "HoldfastPartitionsUnopened",
 		Meaning: "Logs cannot be opened.",
 		Remedy:  "Correct the file permissions, which needs no restart, or run the printed `topic recover`."})
+	FilesDenied = partitions.declare(Kind{Code: "files-denied", Severity: Problem, Check: "file permissions",
+		Meaning: "The broker may not read some segments, for example because they belong to root.",
+		Remedy:  "Give them to the broker's user with `chown`, which needs no restart."})
 	ReplicasFailed = partitions.declare(Kind{Code: "replicas-failed", Severity: Problem, Check: "failed replicas",
 		Meaning: "The replicas take no records. Another in-sync replica leads, if there is one.",
 		Remedy:  "Correct the cause in the line, then restart the broker."})

@@ -34,6 +34,7 @@ var kindEffects = map[*finding.Kind]kindEffect{
 	finding.DiskHangs:      {availability: Unwritable, unreliable: true},
 	finding.LogsClosed:     {unreliable: true},
 	finding.ReplicasFailed: {unreliable: true},
+	finding.FilesDenied:    {unreliable: true},
 	finding.CorruptData:    {unreliable: true},
 	finding.Diverged:       {unreliable: true},
 }

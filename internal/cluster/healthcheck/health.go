@@ -21,10 +21,14 @@ type Health struct {
 	// Leaderless, Refusing and UnderReplicated count the partitions that have no leader, that refuse writes, and
 	// that have an out-of-sync replica.
 	Leaderless, Refusing, UnderReplicated int
+	// Unknown counts the partitions whose leader could not be asked, although it may be running.
+	Unknown int
 
 	// unreachableIDs lists the unfenced brokers at whose address nothing is listening. Without an active
 	// controller, the metadata continues to show such brokers as live.
 	unreachableIDs []kafka.BrokerID
+	// unaskedIDs lists the unfenced brokers that could not be asked because of their host name or advertised address.
+	unaskedIDs []kafka.BrokerID
 	// absent lists all brokers that cannot store records, including the unreachable brokers.
 	absent Absent
 	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
@@ -94,7 +98,7 @@ func (h *Health) checkStoppable(c *Cluster) {
 
 // Health checks the brokers, the links between them, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
-	h.absent = AbsentOf(c.Brokers)
+	h.absent = AbsentOf(slices.DeleteFunc(slices.Clone(c.Brokers), Broker.isUnresolved))
 	h.collectImpaired(c.Brokers)
 	h.racks(c.Brokers)
 	for _, b := range c.Brokers {
@@ -116,7 +120,10 @@ func (c *Cluster) Health() (h Health) {
 
 func (h *Health) broker(b Broker, all *Cluster) {
 	gone := !b.Fenced && b.Silent != nil && !b.Listens && !b.Unlisted
-	if gone {
+	switch {
+	case gone && (b.LookupError != "" || b.UnadvertisedAddress != ""):
+		h.unaskedIDs = append(h.unaskedIDs, b.ID)
+	case gone:
 		h.unreachableIDs = append(h.unreachableIDs, b.ID)
 	}
 	var stale reach.Link
@@ -140,6 +147,11 @@ func (h *Health) broker(b Broker, all *Cluster) {
 		h.add(finding.BrokerFenced,
 			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
 				"Read its log before you replace its disk", b.ID, b.Address)
+	case !b.Fenced && b.LookupError != "":
+		h.add(finding.NameUnresolved,
+			"broker %d tells clients to connect to %s, but the DNS lookup of that name fails here (%s). Connected clients may "+
+				"still work. Check the DNS; if the name has never resolved for clients, correct advertised.listeners",
+			b.ID, b.Address, b.LookupError)
 	case b.Fenced, gone && b.UnadvertisedAddress == "":
 		h.add(finding.BrokerDown, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
 	case gone:
@@ -262,11 +274,18 @@ func (b Broker) isUnavailable() bool {
 	return b.Fenced || !b.Unlisted && (errors.Is(b.Silent, ErrNoAnswer) || b.Silent != nil && !b.Listens)
 }
 
+// isUnresolved reports whether an unfenced broker's state is unknown because the lookup of its host name has failed.
+func (b Broker) isUnresolved() bool { return !b.Fenced && b.Silent != nil && b.LookupError != "" }
+
 // topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
-	var leaderless, unwritable, suspended, behind []kafka.PartitionIndex
+	var leaderless, unknown, unwritable, suspended, behind []kafka.PartitionIndex
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
+		if slices.Contains(h.unaskedIDs, p.Leader) {
+			unknown = append(unknown, p.Partition)
+			continue
+		}
 		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
@@ -294,6 +313,7 @@ func (h *Health) topic(partitions []Partition) {
 		}
 	}
 	h.Leaderless += len(leaderless)
+	h.Unknown += len(unknown)
 	h.Refusing += len(unwritable) + len(suspended)
 	add := func(kind *finding.Kind, list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
@@ -309,6 +329,7 @@ func (h *Health) topic(partitions []Partition) {
 		stops = ". No new schema can be registered"
 	}
 	add(finding.NoLeader, leaderless, "no leader, writes and reads wait"+stops)
+	add(finding.NotChecked, unknown, "state unknown: the leader could not be asked")
 	for _, why := range slices.Sorted(maps.Keys(refusing)) {
 		add(finding.UnderMinISR, refusing[why], "writes are refused: "+why+stops)
 	}

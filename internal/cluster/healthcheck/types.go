@@ -35,6 +35,9 @@ type Broker struct {
 	// Listens is true if something accepts connections at the broker's address. It is tested only for brokers that
 	// are fenced, are relayed or report no status.
 	Listens bool
+	// LookupError is the error with which the DNS lookup of the broker's host name has failed, or "". It is set only
+	// where Listens is tested.
+	LookupError string
 	// Relayed is true if the broker did not answer at its address, but reported its status through another broker.
 	Relayed bool
 	// Older is true if the broker runs an older version, whose status may be unobtainable even though the broker is

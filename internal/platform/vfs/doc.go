@@ -33,6 +33,7 @@
 //	case.go        whether names that differ only in case are one
 //	unlinked.go    when a file that is being deleted may be cut in pieces
 //	reserve.go     where Preallocate can be relied on
+//	inodes.go      how many more files fit
 //	withheld.go    space that only root may use
 //	meter.go       the bytes that a device moves
 //	meter_linux.go, meter_other.go  where it counts them

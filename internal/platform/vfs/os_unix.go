@@ -31,6 +31,15 @@ func (OS) Withheld(name string) (int64, error) {
 	return max(0, int64(s.Bfree)-int64(s.Bavail)) * blockSize(&s), nil
 }
 
+// Inodes implements the package-level function Inodes.
+func (OS) Inodes(name string) (free, total uint64) {
+	var s unix.Statfs_t
+	if retryInterrupted(func() error { return unix.Statfs(name, &s) }) != nil {
+		return 0, 0
+	}
+	return s.Ffree, s.Files
+}
+
 // OpenFiles returns the process's limit on open files, or 0 if the limit is unknown or there is none.
 func (OS) OpenFiles() int {
 	var l unix.Rlimit

@@ -33,6 +33,9 @@ var ErrNothingMissing = repair.ErrNothingMissing
 // Corrupt returns the segments with unrepaired corruption, by file name, of the partitions that clients can use.
 func (b *Broker) Corrupt() map[string]error { return b.repairer.Corrupt() }
 
+// Denied returns the files of open logs that could not be read for lack of permission.
+func (b *Broker) Denied() []string { return b.repairer.Denied() }
+
 // Suspect returns the segments that were corrupt before the last restart and have not been verified again yet.
 func (b *Broker) Suspect() []datadir.ScrubSpot { return b.repairer.Suspect() }
 

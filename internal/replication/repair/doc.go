@@ -24,6 +24,7 @@
 //	scrub_pace.go     the rate at which the scrub reads
 //	scrub_age.go      the age of the oldest verification
 //	scrub_recheck.go  segments that are verified again after a repair or a restart
+//	denied.go  files that the broker may not read
 //	vanished.go       segment files that were deleted from outside the broker
 //	mend.go           repair of a corrupt range from another replica
 //	remake.go         rewrite of a whole segment, if compaction has made the replicas differ

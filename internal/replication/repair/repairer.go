@@ -101,6 +101,8 @@ type Repairer struct {
 		suspect []datadir.ScrubSpot
 		// corrupt holds the segment blocks in which the scrub or a read has found corruption.
 		corrupt map[corruptBlock]*corruption
+		// denied holds the names of the files that could not be read for lack of permission.
+		denied map[string]bool
 		// unreadable is the time at which a failed read was last logged.
 		unreadable time.Time
 	}
@@ -121,6 +123,7 @@ func New(host Host, o Options) *Repairer {
 	b.repairs.kick = make(chan struct{}, 1)
 	b.savedProgress = b.loadProgress()
 	b.mu.Locker = o.Mutex
+	b.mu.denied = make(map[string]bool)
 	b.mu.suspect = slices.Clone(b.savedProgress.Corrupt)
 	b.mu.corrupt = make(map[corruptBlock]*corruption)
 	return b

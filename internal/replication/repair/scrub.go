@@ -67,6 +67,7 @@ func newScrub(b *Repairer) *scrub {
 // tick reads what one tick is worth.
 func (s *scrub) tick(ctx context.Context) {
 	s.checkFiles()
+	s.b.recheckDenied()
 	s.mendAll(ctx)
 	s.b.host.FindLeaders(ctx)
 	now, load, mark := s.b.o.Env.Clock.Now(), s.load(), &s.stock.mark
@@ -216,6 +217,7 @@ func (s *scrub) compare(p *partition.Partition, with comparison, place *log.Scru
 	case bad:
 		s.b.noteCorrupt(p, rot)
 	default:
+		s.b.noteDenied(err)
 		s.b.o.Log.Warn("cannot compare a segment with its checksums; the next pass tries again",
 			"topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 		if mark := &s.stock.mark; mark.Stage == datadir.ScrubRunning {
@@ -269,6 +271,7 @@ func (b *Repairer) NoteUnreadable(p *partition.Partition, err error) {
 		b.mu.Unlock()
 		return
 	}
+	b.noteDenied(err)
 	if isFileMissing(err) {
 		b.fileMissing.Store(true)
 	}

@@ -123,6 +123,8 @@ type Dir struct {
 	total    atomic.Int64
 	usable   atomic.Int64 // total without the blocks that are reserved for root
 
+	scarceInodes atomic.Pointer[Inodes]
+
 	// life is that of the page cache, empty where nobody can tell. cacheKept: the last process
 	// left nothing there that is gone. lifeNoted: the file says so for the next start.
 	life      string

@@ -41,6 +41,7 @@ func (d *Dir) look() error {
 	d.total.Store(total)
 	withheld, _ := vfs.Withheld(d.o.Env.FS, d.o.Dir) // An error must not hide a full disk. The usage then looks higher.
 	d.usable.Store(total - withheld)
+	d.countInodes()
 	reserve := d.reserve()
 	d.credit.Store(max((free-reserve)/2, reserve/16))
 	switch was := d.full.Load(); {
@@ -123,3 +124,23 @@ func (d *Dir) Spare() (int64, error) {
 // Space returns the free bytes and the size of the file system, as seen last. The size leaves out the blocks that
 // are reserved for root, so that (total-free)/total is the usage that df shows.
 func (d *Dir) Space() (free, total int64) { return d.free.Load(), d.usable.Load() }
+
+// Inodes are scarce when less than a twentieth of them is free, and fewer than inodesPlenty.
+const (
+	inodesShare  = 20
+	inodesPlenty = 100_000
+)
+
+// Inodes counts the inodes of a file system.
+type Inodes struct{ Free, Total uint64 }
+
+func (d *Dir) countInodes() {
+	var scarce *Inodes
+	if free, total := vfs.Inodes(d.o.Env.FS, d.o.Dir); free < min(total/inodesShare, inodesPlenty) {
+		scarce = &Inodes{Free: free, Total: total}
+	}
+	d.scarceInodes.Store(scarce)
+}
+
+// ScarceInodes returns the file system's inodes, as seen last, if they are running out. Otherwise it returns nil.
+func (d *Dir) ScarceInodes() *Inodes { return d.scarceInodes.Load() }
