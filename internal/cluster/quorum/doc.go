@@ -67,6 +67,7 @@
 //	founding.go   an empty directory that founds; opening one that is not empty
 //	joining.go    an empty directory that joins
 //	reclaim.go    a metadata log that was moved away for a topic with its name
+//	deleted_files.go  writing files again that somebody has deleted under the running member
 //	remains.go    a majority that is lost for good: reading, founding anew, joining with the old records
 //	election.go   when a member campaigns; proofs of death; handing over
 //	heartbeat_responder.go  heartbeats are answered while the loop waits for a slow disk

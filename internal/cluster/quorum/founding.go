@@ -41,6 +41,9 @@ const (
 // nothing was ever decided. It returns the newest snapshot.
 func openStorage(o *Options) (*storage, snapshot, error) {
 	fsys, dir := o.Env.FS, path.Join(o.Dir, StateDirectory)
+	if err := finishRewrite(fsys, o.Dir); err != nil {
+		return nil, snapshot{}, fmt.Errorf("finish the rewrite of the metadata log: %w", err)
+	}
 	if !o.Replaces.IsZero() {
 		if err := setAside(o); err != nil {
 			return nil, snapshot{}, fmt.Errorf("set the metadata of an older copy aside: %w", err)

@@ -206,7 +206,7 @@ func (c *core) saveMemory() error {
 }
 
 // endSaving hears how the last writing has ended, if it has or wait is set. For want of
-// space or of a descriptor it is tried again later.
+// space, a descriptor or its directory it is tried again later.
 func (c *core) endSaving(wait bool) error {
 	m := &c.memory
 	if m.saving == nil || !wait && len(m.saving) == 0 {
@@ -214,7 +214,7 @@ func (c *core) endSaving(wait bool) error {
 	}
 	err := <-m.saving
 	m.saving = nil
-	if errors.Is(err, vfs.ErrNoSpace) || vfs.NoDescriptor(err) {
+	if errors.Is(err, vfs.ErrNoSpace) || vfs.NoDescriptor(err) || errors.Is(err, fs.ErrNotExist) {
 		m.unsaved = true
 		return nil
 	}

@@ -28,6 +28,9 @@ type Options struct {
 	// Founded: the directory's identity says that metadata was complete here once.
 	// Then missing metadata is a loss: nothing is founded.
 	Founded bool
+	// CheckDir returns an error if Dir no longer leads to the directory that was opened. Deleted files are then not
+	// restored, and Close writes nothing. It may be nil.
+	CheckDir func() error
 	// Config holds this node's settings, which decisions start from; nil: the
 	// defaults.
 	Config *config.Broker

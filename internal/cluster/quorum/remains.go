@@ -39,18 +39,31 @@ func MetadataDirectories() []string { return []string{StateDirectory, LogDirecto
 // IsMetadataFile reports whether a file of these directories says something.
 func IsMetadataFile(name string) bool { return name != reserveName && path.Ext(name) != ".tmp" }
 
-// ReadRemains reads the metadata and changes nothing: it goes through the start of a member
-// on a copy in memory.
-func ReadRemains(o Options) (*Remains, error) {
+// openCopy goes through the start of a member on a copy of its metadata in memory.
+func openCopy(o Options) (*storage, snapshot, error) {
 	copied := vfs.NewMem(1)
-	for _, name := range MetadataDirectories() {
+	for _, name := range append(MetadataDirectories(), readyLogName) {
 		if err := copyInto(copied, o.Env.FS, path.Join(o.Dir, name)); err != nil {
-			return nil, fmt.Errorf("read metadata: %w", err)
+			return nil, snapshot{}, err
 		}
 	}
 	look := o
 	look.Env.FS, look.Founded, look.Join, look.Replaces, look.Log = copied, true, false, kafka.DirectoryID{}, slog.New(slog.DiscardHandler)
-	store, snap, err := openStorage(&look)
+	return openStorage(&look)
+}
+
+// Rehearse returns the error with which a start would refuse the metadata of a founded directory. It changes nothing.
+func Rehearse(o Options) error {
+	store, _, err := openCopy(o)
+	if err != nil {
+		return err
+	}
+	return store.close(true)
+}
+
+// ReadRemains reads the metadata and changes nothing.
+func ReadRemains(o Options) (*Remains, error) {
+	store, snap, err := openCopy(o)
 	if err != nil {
 		return nil, fmt.Errorf("read metadata: %w", err)
 	}
@@ -188,7 +201,7 @@ func writeAnew(o Options, dir string, image *meta.Image) error {
 // JoinAnew forgets the metadata of a directory, which the caller has kept, and makes it one
 // that joins a cluster. After a crash it is called again.
 func JoinAnew(o Options) error {
-	for _, name := range MetadataDirectories() {
+	for _, name := range append(MetadataDirectories(), readyLogName) {
 		if err := o.Env.FS.RemoveAll(path.Join(o.Dir, name)); err != nil {
 			return fmt.Errorf("join cluster %s: %w", o.ClusterID, err)
 		}

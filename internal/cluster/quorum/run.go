@@ -42,7 +42,8 @@ func (q *Quorum) run() {
 		q.failure.Store(&err)
 	}
 	cancel()
-	q.closeErr = errors.Join(err, q.core.close(err != nil))
+	err = errors.Join(err, q.core.restoreAtEnd(err))
+	q.closeErr = errors.Join(err, q.core.close(err != nil || !q.core.ownsDir()))
 	close(q.stopped)
 }
 
