@@ -77,6 +77,7 @@
 //	peer_links.go   broken links to other brokers
 //	dispatch.go  the leader's side of share groups
 //	tier_recovery.go  leaders whose logs cannot be made to continue the store
+//	deleted_files.go  files that are deleted under the running broker, and advice for a damaged directory
 //	diverged.go     replicas with records that their leader lacks
 //	twin.go         another process that is this broker; one that takes the place of another
 //	faults_*.go     planted faults, in builds made for proving the rigs

@@ -161,6 +161,7 @@ type Node struct {
 	acceptors map[string]*kerberos.Acceptor
 	proof     *secretCheck
 	stopWait  stopWait
+	files     fileWatch
 	states    *stateLog
 	dead      api.DeadBrokers
 
@@ -191,7 +192,7 @@ func begin(ctx context.Context, o Options, olderCopy bool) (*Node, error) {
 	n := &Node{o: o, olderCopy: olderCopy, started: o.Env.Clock.Now(), done: make(chan struct{})}
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
-	err := n.explainFull(n.start(ctx, background))
+	err := n.explainDamage(n.explainFull(n.start(ctx, background)))
 	if errors.Is(err, quorum.ErrOlderCopy) {
 		err = n.awaitCluster(ctx, err)
 	}

@@ -72,6 +72,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	}
 	n.build(background)
 	n.quorum.Start()
+	n.group.Go(func() { n.files.run(background, n) })
 	if n.isOneOfSeveral() { // the quorum cannot elect before its members hear each other
 		if err := n.openEarly(ctx); err != nil {
 			return err
@@ -176,7 +177,7 @@ func (n *Node) comeIn(ctx context.Context) error {
 	id := n.dir.Identity()
 	o := quorum.Options{Env: n.o.Env, Dir: n.o.DataDir, Self: id.NodeID, ClusterID: id.ClusterID, DirectoryID: id.DirectoryID,
 		Level: n.o.Level, Founded: id.Founded, Replaces: id.Replaces, Starts: id.Starts, Config: n.o.Config, Log: n.o.Log, Led: n.led,
-		Rounds: func() uint64 { return n.dir.Usage().Next - 1 }}
+		CheckDir: n.dir.CheckPath, Rounds: func() uint64 { return n.dir.Usage().Next - 1 }}
 	if len(n.o.Config.Bootstrap) == 0 && !id.Replaces.IsZero() {
 		return fmt.Errorf("data directory %s was an older copy of itself and rejoins as a new member: %s", n.o.DataDir, sayBootstrap)
 	}

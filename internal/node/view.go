@@ -216,6 +216,7 @@ func (n *Node) checks() []finding.Finding {
 	replicas := withoutDeleted(n.broker.Partitions())
 	out = slices.Concat(out, diverged(replicas), failedReplicas(replicas), deniedFiles(n.broker.Denied()))
 	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
+	out = append(out, n.files.checks(n.o.Env.Clock)...)
 	out = append(out, n.serviceChecks()...)
 	out = append(out, n.warnings()...)
 	out = append(out, n.lateScrub()...)

@@ -13,7 +13,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
+	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
@@ -26,7 +29,7 @@ func (a *app) logCommand() *cobra.Command {
 	check := &cobra.Command{Use: "check FILE|DIR...", Short: "Verify segments, indexes and checksums of a stopped broker",
 		Args: command.ArgRange(1, command.Unlimited),
 		Long: `Verify stored data: the checksums of all batches, offsets, indexes, sidecars, producer
-tables, and the journal of the data directory. Nothing is changed. DIR is a data
+tables, and the journal and metadata of the data directory. Nothing is changed. DIR is a data
 directory or the directory of one partition; FILE is one .log file. Stop the broker
 first, because it writes to these files.
 
@@ -69,8 +72,8 @@ type place struct {
 }
 
 // places finds the partitions in what was named: segments, partition
-// directories, data directories.
-func places(fsys vfs.FS, names []string) ([]place, error) {
+// directories, data directories. isOfLog tells by a file's name that its directory is a partition's.
+func places(fsys vfs.FS, names []string, isOfLog func(name string) bool) ([]place, error) {
 	const depth = 2 // a data directory, and a directory of several of them
 	var found []place
 	for _, name := range names {
@@ -94,7 +97,7 @@ func places(fsys vfs.FS, names []string) ([]place, error) {
 				if err != nil {
 					return nil, err
 				}
-				if slices.ContainsFunc(entries, func(e vfs.DirEntry) bool { return !e.IsDir && segmentName.MatchString(e.Name) }) {
+				if slices.ContainsFunc(entries, func(e vfs.DirEntry) bool { return !e.IsDir && isOfLog(e.Name) }) {
 					found = append(found, place{dir: dir})
 					continue
 				}
@@ -138,7 +141,8 @@ func (a *app) checkLogs(names []string, running bool) error {
 			names[i] = whole
 		}
 	}
-	list, err := places(fsys, names)
+	// A log whose segments were all deleted still has its identity.
+	list, err := places(fsys, names, func(name string) bool { return segmentName.MatchString(name) || name == logfile.NameIdentity })
 	if err != nil {
 		return fmt.Errorf("log check: %w", err)
 	}
@@ -229,6 +233,7 @@ func (s *starts) read(dir string) checkedLog {
 		c.note(logcheck.Fault, checkedFinding{Kind: "journal", File: dir, Offset: -1, Cause: err.Error()})
 		return c
 	}
+	s.checkMetadata(dir, r, &c)
 	missing, certain, err := r.Missing()
 	if err != nil {
 		c.Error = err.Error()
@@ -243,6 +248,20 @@ func (s *starts) read(dir string) checkedLog {
 		c.note(severity, checkedFinding{Kind: "missing", File: dir, Offset: -1, Cause: cause})
 	}
 	return c
+}
+
+// checkMetadata adds why the next start would refuse the metadata of a data directory.
+func (s *starts) checkMetadata(dir string, r *datadir.Rehearsal, c *checkedLog) {
+	id, err := r.Identity()
+	if err == nil && id.Founded && id.Replaces.IsZero() && id.Recovering == "" {
+		err = quorum.Rehearse(quorum.Options{Env: env.Env{FS: s.fsys, Clock: clock.Real{}}, Dir: dir, Self: id.NodeID,
+			ClusterID: id.ClusterID, DirectoryID: id.DirectoryID})
+	}
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+		c.Error = err.Error()
+	} else if err != nil {
+		c.note(logcheck.Fault, checkedFinding{Kind: "metadata", File: dir, Offset: -1, Cause: err.Error()})
+	}
 }
 
 // rehearse adds why the next start would refuse a log.

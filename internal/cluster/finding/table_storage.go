@@ -29,9 +29,15 @@ var (
 		Check: "disk space", Cause: "disk-full", Alert: "HoldfastDiskFull",
 		Meaning: "The broker takes no writes.",
 		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
+	FilesDeleted = disks.declare(Kind{Code: "files-deleted", Severity: Warning, Check: "deleted files",
+		Meaning: "In the last day, the broker has written [deleted files](../guide/disks.md#deleted-files) again.",
+		Remedy:  "Keep clean-up jobs out of the data directory."})
+	FilesMissing = disks.declare(Kind{Code: "files-missing", Severity: Problem, Check: "missing files",
+		Meaning: "Files that a start needs were [deleted](../guide/disks.md#deleted-files), and the broker cannot write them again.",
+		Remedy:  "Follow the line's advice. If it names a full disk, free space and keep the broker running."})
 	FewInodes = disks.declare(Kind{Code: "few-inodes", Severity: Warning, Check: "inodes",
 		Meaning: "The file system is running out of inodes. Without one, the broker can create no file, as on a full disk.",
-		Remedy:  "Delete small files that are not Holdfast's, or enlarge the file system."})
+		Remedy:  "Enlarge the file system, or move other programs' small files off it."})
 	VolatileFileSystem = disks.declare(Kind{Code: "volatile-file-system", Severity: Warning,
 		Check: "file system", Cause: "temporary-directory",
 		Meaning: "The data directory is in memory, or in a container without a volume.",

@@ -138,7 +138,7 @@ func (s *storage) deletedLogFiles() (deleted []string) {
 			deleted = append(deleted, path.Join(dir, name))
 		}
 	}
-	segments, _ := s.disk.l.Vanished() // After an error, the next check looks again.
+	segments, _, _ := s.disk.l.Vanished() // After an error, the next check looks again.
 	for _, segment := range segments {
 		deleted = append(deleted, segment.Name())
 		segment.Release()

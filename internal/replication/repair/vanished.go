@@ -39,10 +39,27 @@ func (s *scrub) checkFiles() {
 	}
 }
 
+// restoreSmallFiles recreates the deleted files that describe a partition's log. It fails a replica that has lost its
+// whole directory, because a restart would not find what that replica acknowledges.
+func (b *Repairer) restoreSmallFiles(p *partition.Partition) {
+	deleted, err := p.Log().RestoreSmallFiles()
+	switch open, _ := b.host.ByID(p.ID().TopicID, p.ID().Partition); {
+	case open != p: // The broker itself is removing the replica.
+	case errors.Is(err, log.ErrDirectoryGone):
+		p.Failed(err)
+	case len(deleted) > 0:
+		b.o.Log.Error("somebody has deleted files of a partition: writing them again",
+			"topic", p.Topic(), "partition", p.ID().Partition, "files", deleted, "error", err)
+	}
+}
+
 // restoreFiles recreates a partition's deleted segment files. A file that is still open is restored from its file
 // descriptor. Any other file is recorded as corrupt, so that it is repaired from another replica.
 func (b *Repairer) restoreFiles(p *partition.Partition) {
-	gone, err := p.Log().Vanished()
+	gone, lacksOthers, err := p.Log().Vanished()
+	if lacksOthers {
+		b.restoreSmallFiles(p)
+	}
 	if len(gone) == 0 {
 		if err != nil {
 			b.o.Log.Warn("cannot look whether the files of a partition are there",

@@ -113,8 +113,8 @@ func (d *Dir) changeCached(change func(map[kafka.TopicIDPartition]bool)) error {
 	d.mu.Unlock()
 	before := len(next)
 	change(next)
-	// It only grows or only shrinks, so that another list has another length.
-	if len(next) == before {
+	// It only grows or only shrinks, so that another list has another length. A deleted file is written again.
+	if len(next) == before && (before == 0 || !d.isDeleted(cachedName)) {
 		return nil
 	}
 	list := make(map[journal.Key]points, len(next))

@@ -112,6 +112,7 @@ type Dir struct {
 	previous kafka.BrokerEpoch // of the incarnation that did
 	epoch    kafka.BrokerEpoch // to be noted by Close
 	lock     io.Closer
+	opened   vfs.Info // of the directory itself, see CheckPath
 	journal  *journal.Journal
 	stats    Stats
 	full     atomic.Bool
@@ -302,6 +303,9 @@ func (d *Dir) open() (err error) {
 	}
 	if err != nil {
 		return fmt.Errorf("lock data directory %s: %w", d.o.Dir, err)
+	}
+	if d.opened, err = fsys.Stat(d.o.Dir); err != nil {
+		return fmt.Errorf("open data directory %s: %w", d.o.Dir, err)
 	}
 	for _, w := range []*vfs.Whole{&d.whole, &d.bulkWhole} {
 		if *w, err = vfs.HoldAll(fsys, d.o.Dir); err != nil && !errors.Is(err, errors.ErrUnsupported) {

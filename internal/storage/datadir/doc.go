@@ -86,6 +86,7 @@
 //	points_lost.go which logs lack theirs
 //	export.go     the same in Kafka's checkpoint files
 //	rows.go       the lines of such files, kept in order
+//	deleted_files.go  files that are deleted, and a directory that is replaced, under a running broker
 //	space.go      the reserve of free space
 //	activity.go    which writes are under way, for the probe
 //	run.go        the goroutines

@@ -251,7 +251,9 @@ func (d *Dir) mustBeEmpty() error {
 		if e.Name == lockName || e.Name == "lost+found" || strings.HasPrefix(e.Name, identityName) {
 			continue
 		}
-		return &IdentityError{Dir: d.o.Dir, Cause: fmt.Sprintf("has no %s but is not empty (%s): it is not a Holdfast data directory, or its identity is lost; nothing was changed", identityName, e.Name)}
+		return &IdentityError{Dir: d.o.Dir, Cause: fmt.Sprintf("has no %s but is not empty (%s): it is not a Holdfast data directory, "+
+			"or its identity is lost; nothing was changed. Check the path; if the file was deleted, move the directory aside "+
+			"and start with an empty one, which copies from the other brokers", identityName, e.Name)}
 	}
 	return nil
 }

@@ -64,6 +64,15 @@ func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
 	return &Rehearsal{d: d}, nil
 }
 
+// Identity reads whose directory it is.
+func (r *Rehearsal) Identity() (Identity, error) {
+	b, err := vfs.ReadFile(r.d.o.Env.FS, path.Join(r.d.o.Dir, identityName), identityMax)
+	if err != nil {
+		return Identity{}, err
+	}
+	return decodeIdentity(b)
+}
+
 // High is the high watermark that is remembered of a partition, zero where none is.
 func (r *Rehearsal) High(id kafka.TopicIDPartition) (high kafka.Offset) {
 	for key, known := range r.d.mu.points {

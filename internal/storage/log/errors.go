@@ -20,6 +20,8 @@ var (
 	// ErrOffline: a write or sync failed earlier. The log takes no writes any
 	// more in this process; reads go on. The error wraps the first failure.
 	ErrOffline = errors.New("log is offline")
+	// ErrDirectoryGone: the directory of an open log is missing.
+	ErrDirectoryGone = errors.New("the directory was deleted or moved")
 	// ErrExists: Create found a log.
 	ErrExists = errors.New("log exists")
 	// ErrUnfinished, ErrForeign, ErrNewerFormat: why a directory cannot be taken for a log.

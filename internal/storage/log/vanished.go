@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
 )
 
@@ -17,35 +18,31 @@ import (
 
 // Vanished returns the segments whose files are missing from the log directory. The segments are retained, and
 // PutBack releases them. Only the directory listing is read. If the whole directory is missing, the log may be
-// about to be deleted, so no segment is returned.
-func (l *Log) Vanished() ([]*Segment, error) {
+// about to be deleted, so no segment is returned. The result lacksOthers is true if RestoreSmallFiles should be called.
+func (l *Log) Vanished() (gone []*Segment, lacksOthers bool, err error) {
 	l.mu.Lock()
 	segments, closed := l.mu.segments, l.mu.closed
 	l.mu.Unlock()
 	if closed {
-		return nil, nil
+		return nil, false, nil
 	}
-	entries, err := l.fsys.ReadDir(l.dir)
+	files, err := newListing(l.fsys, l.dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		return nil, true, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("list log %s: %w", l.dir, err)
+		return nil, false, err
 	}
-	there := make(map[string]bool, len(entries))
-	for _, e := range entries {
-		there[e.Name] = true
-	}
+	lacksOthers = slices.ContainsFunc(l.likelySmallFiles(), files.lacks)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var gone []*Segment
 	for _, s := range segments {
-		if s.size > 0 && !there[path.Base(s.name)] && slices.Contains(l.mu.segments, s) {
+		if s.size > 0 && files.lacks(s.name) && slices.Contains(l.mu.segments, s) {
 			s.Retain()
 			gone = append(gone, s)
 		}
 	}
-	return gone, nil
+	return gone, lacksOthers, nil
 }
 
 // PutBack recreates the segment files that Vanished found missing. If a file was not open, its records are lost on
@@ -132,4 +129,63 @@ func (s *Segment) switchFile() error {
 		return nil
 	}
 	return old.Close()
+}
+
+// RestoreSmallFiles writes the deleted files that describe the log as a whole again, and returns their names. The note
+// of the last checkpoint and the leader epochs follow with the next checkpoint. The error wraps ErrDirectoryGone if
+// the log is open and has no directory.
+func (l *Log) RestoreSmallFiles() (deleted []string, err error) {
+	l.takeTurn()
+	defer l.endTurn()
+	if l.usable() != nil {
+		return nil, nil
+	}
+	isDeleted := func(name string) bool {
+		_, statErr := l.fsys.Stat(path.Join(l.dir, name))
+		return errors.Is(statErr, fs.ErrNotExist)
+	}
+	if isDeleted("") {
+		return nil, fmt.Errorf("%s: %w", l.dir, ErrDirectoryGone)
+	}
+	restore := func(name string, isNeeded bool, content []byte) {
+		if err == nil && isNeeded && isDeleted(name) {
+			deleted = append(deleted, name)
+			err = vfs.WriteFile(l.fsys, path.Join(l.dir, name), content)
+		}
+	}
+	id, bounds := l.disk.identity, l.disk.bounds
+	restore(logfile.NameBounds, bounds.Start > 0 || bounds.Cut != kafka.NoOffset, bounds.Encode(l.key))
+	restore(logfile.NameManifest, id.Replaced, l.disk.manifest.Encode(l.key))
+	restore(logfile.NameLedger, id.Compacted, logfile.EncodeLedger(l.Ledger(), l.key))
+	restore(logfile.NamePartition, true, logfile.PartitionMetadata(l.key.TopicID))
+	restore(logfile.NameIdentity, true, id.Encode())
+	if isDeleted(logfile.NameState) {
+		deleted = append(deleted, logfile.NameState)
+		l.disk.pointSaved = false
+		l.changed()
+	}
+	if len(l.disk.epochsStored) > 0 && isDeleted(logfile.NameEpochs) {
+		l.disk.epochsUnsure = true
+		l.changed()
+	}
+	if err != nil {
+		return deleted, l.broken(err)
+	}
+	return deleted, nil
+}
+
+// likelySmallFiles returns the files that RestoreSmallFiles expects, as far as that is known without the turn.
+// Taking the turn would undo a prepared checkpoint.
+func (l *Log) likelySmallFiles() []string {
+	names := []string{logfile.NameIdentity, logfile.NamePartition, logfile.NameState}
+	if l.Start() > 0 {
+		names = append(names, logfile.NameBounds)
+	}
+	if l.End() > l.Start() {
+		names = append(names, logfile.NameEpochs)
+	}
+	if l.cleaning.Load() != nil {
+		names = append(names, logfile.NameManifest, logfile.NameLedger)
+	}
+	return names
 }

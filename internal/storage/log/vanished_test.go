@@ -34,7 +34,7 @@ func TestPutBack(t *testing.T) {
 	for _, base := range []kafka.Offset{0, 50, 100} {
 		must(t, m.Remove(segmentFile(base, ".log")))
 	}
-	gone, err := l.Vanished()
+	gone, _, err := l.Vanished()
 	must(t, err)
 	if len(gone) != 3 {
 		t.Fatalf("%d files are missed", len(gone))
@@ -50,7 +50,7 @@ func TestPutBack(t *testing.T) {
 		t.Errorf("a reader that was there before: %v", err)
 	}
 	held.Source.Release()
-	if gone, err := l.Vanished(); err != nil || len(gone) > 0 {
+	if gone, _, err := l.Vanished(); err != nil || len(gone) > 0 {
 		t.Errorf("afterwards %d files are missed, %v", len(gone), err)
 	}
 	w, err := l.Wound(lost[0])
