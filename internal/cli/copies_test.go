@@ -130,7 +130,8 @@ func readsNext(group, topic string) func(cliCluster) string {
 		ctx, cancel := context.WithTimeout(p.t.Context(), forever)
 		defer cancel()
 		fetched := make(chan *kmsg.OffsetFetchResponse, 1)
-		c, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(),
+		c, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic),
+			kgo.DisableAutoCommit(),
 			kgo.FetchMaxWait(10*time.Millisecond),
 			kgo.OnOffsetsFetched(func(_ context.Context, _ *kgo.Client, r *kmsg.OffsetFetchResponse) error {
 				select {

@@ -259,7 +259,8 @@ func (n *Node) build(background context.Context) {
 		Control:        func(b kafka.BrokerID) fetcher.Client { return n.peers.For(b, controlPurpose) }})
 	n.pushes = newPushes(n)
 	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
-		Settings: func() config.Cleaner { return n.broker.Settings().CleanerIn(n.o.Memory) }, Allowed: func() bool { return n.broker.Compacts() },
+		Settings:  func() config.Cleaner { return n.broker.Settings().CleanerIn(n.o.Memory) },
+		Allowed:   func() bool { return n.broker.Compacts() },
 		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
 	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})

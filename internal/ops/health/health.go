@@ -63,8 +63,9 @@ func Check(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
 func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
 	began := a.Clock.Now()
 	h, err := CheckOnce(ctx, a, adm, large)
-	hasTime := func() bool { return a.Clock.Since(began) < ops.RequestTimeout/3 } // Silent brokers make each check slow.
-	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && hasTime() && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); try++ {
+	// Silent brokers make each check slow, and a late recheck would end without a result.
+	pause := func() bool { return a.Clock.Since(began) < ops.RequestTimeout/3 && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil) }
+	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && pause(); try++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
 		h, err = CheckOnce(ctx, a, adm, large)

@@ -49,7 +49,8 @@ var (
 )
 
 // enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is at most the
-// machine's total. Under LXD the two are equal, because /proc/meminfo shows the container's limit. The root is included because a container often sees its cgroup under the host's name but has it
+// machine's total. Under LXD the two are equal, because /proc/meminfo shows the container's limit.
+// The root is included because a container often sees its cgroup under the host's name but has it
 // mounted as the root.
 func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all []Memory) {
 	for group = path.Join("/", group); ; group = path.Dir(group) {
