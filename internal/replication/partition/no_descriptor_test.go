@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// The active segment can take no more offsets, and there is no file descriptor for the next segment.
-func TestAppend_NoDescriptorAtARollFailsNoReplica(t *testing.T) {
+// beforeRoll returns two replicas whose active segments can take no more offsets.
+func beforeRoll(t *testing.T) *cluster {
 	c := newCluster(t, "AB", 1)
 	leader, follower := c.nodes[0], c.nodes[1]
 	for _, n := range c.nodes {
@@ -26,6 +26,21 @@ func TestAppend_NoDescriptorAtARollFailsNoReplica(t *testing.T) {
 	c.elect(leader, leader, follower)
 	leader.produce("last of its segment")
 	follower.fetch()
+	return c
+}
+
+func TestAppend_NoPermissionAtARollFailsTheReplica(t *testing.T) {
+	leader := beforeRoll(t).nodes[0]
+	leader.ground.Disk.Inject(vfs.Fault{Op: vfs.OpCreate, Path: "*.log", Err: syscall.EACCES})
+	leader.produce("refused").want(kafka.ErrKafkaStorageError)
+	if err := leader.Failure(); !errors.Is(err, syscall.EACCES) {
+		t.Errorf("Failure() = %v, want %v", err, syscall.EACCES)
+	}
+}
+
+func TestAppend_NoDescriptorAtARollFailsNoReplica(t *testing.T) {
+	c := beforeRoll(t)
+	leader, follower := c.nodes[0], c.nodes[1]
 	noDescriptor := vfs.Fault{Op: vfs.OpCreate, Path: "*.log", Err: syscall.EMFILE}
 
 	heal := leader.ground.Disk.Inject(noDescriptor)

@@ -35,7 +35,7 @@ type Span struct {
 // the bytes are those of the headers already, and so are the checksums, which were
 // verified. now is the append time.
 //
-// After an error nothing was appended. ErrTooLarge and the errors of MayRetry leave
+// After an error nothing was appended. ErrTooLarge, a lack of permission and the errors of MayRetry leave
 // the log as it was; after any other the log is offline. Append does not wait for the
 // disk; nothing of data is kept.
 func (l *Log) Append(data []byte, headers []record.Header, now kafka.Timestamp) (Span, error) {

@@ -48,8 +48,11 @@ type (
 	GivenUp = logfile.AcceptedLoss
 )
 
-// MayRetry reports whether an append that failed with err has changed nothing, so that a later one may succeed.
-func (l *Log) MayRetry(err error) bool { return harmless(err) && l.Err() == nil }
+// MayRetry reports whether an append that failed with err has changed nothing, so that a later one may succeed. A
+// lack of permission does not pass by itself, so retrying would hide it.
+func (l *Log) MayRetry(err error) bool {
+	return harmless(err) && !errors.Is(err, fs.ErrPermission) && l.Err() == nil
+}
 
 // harmless reports whether an operation that failed with err can be tried again:
 // the file system was full, or a file could not be opened (no descriptor left, for
