@@ -13,7 +13,10 @@ import (
 	"holdfast/tests/manual/pages"
 )
 
-const secretSection = "security.md#use-the-secret-instead-of-a-login"
+const (
+	loginSection  = "security.md#log-in-as-an-administrator"
+	secretSection = "security.md#use-the-secret-instead-of-a-login"
+)
 
 // operatingGuides returns the guides that the manual's index lists for operating, backing up and migrating a cluster.
 func operatingGuides(t *testing.T) (names []string) {
@@ -54,8 +57,8 @@ func TestOperatingGuides_SayWhichLoginTheirCommandsNeed(t *testing.T) {
 	c := newChecker()
 	for _, name := range operatingGuides(t) {
 		page := pages.Guide(t, name)
-		if commands := c.needingLogin(page); len(commands) > 0 && !strings.Contains(page, "login]("+secretSection+")") {
-			t.Errorf("%s must say that a login is needed, with a link to %s, for %q", name, secretSection, commands)
+		if commands := c.needingLogin(page); len(commands) > 0 && !strings.Contains(page, "login]("+loginSection+")") {
+			t.Errorf("%s must say that a login is needed, with a link to %s, for %q", name, loginSection, commands)
 		}
 	}
 }
