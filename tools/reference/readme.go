@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -17,8 +16,10 @@ const (
 	performancePath = "docs/reference/performance.md"
 	proofPath       = "docs/reference/proof.md"
 
-	figuresBegin = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
-	figuresEnd   = "\n<!-- end of the figures -->"
+	// The README has two generated parts. Each lies between its own first mark and the next figuresEnd.
+	lossesBegin = "<!-- make gen copies these figures from the proof's page -->\n\n"
+	speedBegin  = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
+	figuresEnd  = "\n<!-- end of the figures -->"
 )
 
 // provenFigures defines the README's figures from the test results. Each follows its label in the row of a promise.
@@ -45,15 +46,15 @@ func provenFigure(proof, promise, label string) (string, error) {
 }
 
 const (
-	lossTable = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n" +
-		"| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
-	lossConditions = "\nEach system has three brokers, which share two cores with a client that uses `acks=all`. " +
-		"All three lost power after every 50 s of writes. " +
-		"Kafka loses what Linux has not yet written back, so its share depends on that interval."
-	rateConditions = " The rates are from simulated cloud volumes of 125 MB/s, and only Holdfast encrypts replication."
-	coldKafka      = " Kafka was still getting faster when its warm-up ended, so its rates may be too low."
-	methods        = " See the methods for [losses](docs/reference/proof.md) and [rates](docs/reference/performance.md#method)."
-	failover       = "\n\nWhen a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
+	tableHead = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n"
+	lossPart  = tableHead + "| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n\n" +
+		"In [this test](docs/reference/proof.md), a client uses `acks=all`, and all three brokers lose power after every 50 s of writes. " +
+		"Kafka loses what Linux has not yet written back, so its share depends on that interval.\n"
+	rateConditions = "\nThese figures are from [a benchmark without faults](docs/reference/performance.md#method). " +
+		"Each system has three brokers, which share two cores with a client that uses `acks=all`. " +
+		"The disks are simulated cloud volumes of 125 MB/s, and only Holdfast encrypts replication."
+	coldKafka = " Kafka was still getting faster when its warm-up ended, so its rates may be too low."
+	failover  = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
 		"when it freezes, for FROZEN. [Other clients take longer](docs/guide/failover.md).\n"
 )
 
@@ -98,17 +99,21 @@ func benchmarkRows(page string) string {
 	return rates + memory
 }
 
-// readmeFigures returns the generated part of the README.
-func readmeFigures(performance, proof string) (string, error) {
+// speedPart returns the README's part on rates, memory and failovers, with placeholders for the proven figures.
+func speedPart(performance string) string {
 	rows := benchmarkRows(performance)
-	text := lossTable + rows + lossConditions
-	if rows != "" {
-		text += rateConditions
+	if rows == "" {
+		return failover
 	}
+	text := tableHead + rows + rateConditions
 	if strings.Contains(performance, "Kafka had not levelled off") {
 		text += coldKafka
 	}
-	text += methods + failover
+	return text + "\n\n" + failover
+}
+
+// withProvenFigures replaces the placeholders of provenFigures in a text.
+func withProvenFigures(text, proof string) (string, error) {
 	for _, f := range provenFigures {
 		figure, err := provenFigure(proof, f.promise, f.label)
 		if err != nil {
@@ -129,20 +134,23 @@ func readme(root fs.FS) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	figures, err := readmeFigures(string(performance), string(proof))
+	text, err := fs.ReadFile(root, readmePath)
 	if err != nil {
 		return nil, err
 	}
-	old, err := fs.ReadFile(root, readmePath)
-	if err != nil {
-		return nil, err
+	for _, part := range []struct{ begin, text string }{{lossesBegin, lossPart}, {speedBegin, speedPart(string(performance))}} {
+		figures, err := withProvenFigures(part.text, string(proof))
+		if err != nil {
+			return nil, err
+		}
+		before, rest, _ := bytes.Cut(text, []byte(part.begin))
+		_, after, isMarked := bytes.Cut(rest, []byte(figuresEnd))
+		if !isMarked {
+			return nil, fmt.Errorf("the mark %q or the end of its figures is missing", part.begin)
+		}
+		text = slices.Concat(before, []byte(part.begin+figures+figuresEnd), after)
 	}
-	before, rest, _ := bytes.Cut(old, []byte(figuresBegin))
-	_, after, isMarked := bytes.Cut(rest, []byte(figuresEnd))
-	if !isMarked {
-		return nil, errors.New("the marks around the figures are missing")
-	}
-	return slices.Concat(before, []byte(figuresBegin+figures+figuresEnd), after), nil
+	return text, nil
 }
 
 func writeReadme() error {

@@ -38,7 +38,7 @@ func TestReadme_ReadsTheRowsOfTheProof(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := readmeFigures("", string(sample))
+	got, err := withProvenFigures(lossPart+speedPart(""), string(sample))
 	for _, want := range []string{"| 0 of 1,200 | 1 of 1,200 | 2 of 1,200 |", "for 47 ms (median); when it freezes, for 2.158 s."} {
 		if err != nil || !strings.Contains(got, want) {
 			t.Errorf("the figures lack %q (%v):\n%s", want, err, got)
