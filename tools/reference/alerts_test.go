@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	alertRules = "deploy/prometheus/alerts.yml"
 	alertGuide = "docs/guide/alerts.md"
 	// alertRecipes has the alternative alert expressions that the guide offers, so that promtool can test them.
 	alertRecipes = "deploy/prometheus/recipes.yml"
@@ -113,10 +112,10 @@ func TestAlerts_RepeatNoThreshold(t *testing.T) {
 	}
 }
 
-func TestAlerts_GuideExplainsEach(t *testing.T) {
-	rules, rows := found(`- alert: (\w+)`, read(t, alertRules)), found("(?m)^\\| `(Holdfast\\w+)` \\|", read(t, alertGuide))
-	if !slices.Equal(rules, rows) {
-		t.Errorf("%s has\n%v\nand %s has\n%v", alertRules, rules, alertGuide, rows)
+func TestAlerts_ARuleWithoutItsCommentsIsRefused(t *testing.T) {
+	rules := strings.Replace(read(t, alertRules), "# What to do:", "#", 1)
+	if err := listAlerts(&page{}, rules); err == nil {
+		t.Error("the list was written although a rule does not say what to do, want an error")
 	}
 }
 

@@ -1,5 +1,5 @@
-// Command reference generates the pages of docs/reference that list settings, commands, metrics, findings and API versions.
-// `make gen` runs it in the root of the repository.
+// Command reference generates the pages of docs/reference that list settings, commands, metrics, alerts, findings and API
+// versions. `make gen` runs it in the root of the repository.
 //
 // The pages also pin the product's public interface. If a setting, flag, metric or API version is added or removed,
 // this package's test fails until the page is regenerated, so the change is visible in review. Another test checks

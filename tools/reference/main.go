@@ -13,6 +13,7 @@ var pages = []struct {
 	{"docs/reference/settings.md", writeSettings},
 	{"docs/reference/commands.md", writeCommands},
 	{"docs/reference/metrics.md", writeMetrics},
+	{"docs/reference/alerts.md", writeAlerts},
 	{"docs/reference/findings.md", writeFindings},
 	{"docs/reference/api.md", writeAPI},
 }

@@ -32,10 +32,12 @@ func check(t *testing.T, err error) {
 func TestPages_AreCurrent(t *testing.T) {
 	for _, p := range pages {
 		t.Run(filepath.Base(p.path), func(t *testing.T) {
+			stored := read(t, p.path)
+			t.Chdir(root) // `make gen` runs there.
 			text, err := render(p.write)
 			check(t, err)
 			// The added last element exposes a page that differs only by ending earlier.
-			has, want := append(strings.Split(read(t, p.path), "\n"), "(the end)"), append(strings.Split(text, "\n"), "(the end)")
+			has, want := append(strings.Split(stored, "\n"), "(the end)"), append(strings.Split(text, "\n"), "(the end)")
 			for i := range min(len(has), len(want)) {
 				if has[i] != want[i] {
 					t.Fatalf("%s:%d is out of date: run `make gen`, and commit the result\npage: %s\ncode: %s",
