@@ -104,8 +104,8 @@ func (a *app) printHealth(h health.Health) error {
 			verdict = "NOT healthy"
 		}
 		unknown := ""
-		if h.Unknown > 0 {
-			unknown = fmt.Sprintf(", %d unknown", h.Unknown)
+		if h.Unasked > 0 {
+			unknown = fmt.Sprintf(", %d unknown", h.Unasked)
 		}
 		fmt.Fprintf(out, "%s: %s, %s of %s; %d without a leader, %s writes, %d with a replica not in sync%s\n", verdict,
 			units.Plural(h.Brokers, "broker"), units.Plural(h.Partitions, "partition"), units.Plural(h.Topics, "topic"), h.Leaderless,

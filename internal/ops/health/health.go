@@ -28,8 +28,8 @@ type Health struct {
 	Leaderless      int `json:"leaderless_partitions"`
 	Refusing        int `json:"refusing_partitions"`
 	UnderReplicated int `json:"under_replicated_partitions"`
-	// Unknown counts the partitions whose leader could not be asked. They are in none of the three counts above.
-	Unknown int `json:"unknown_partitions,omitzero"`
+	// Unasked counts the partitions whose leader could not be asked. They are in none of the three counts above.
+	Unasked int `json:"unknown_partitions,omitzero"`
 	// ScrubAgeSeconds is the longest time for which a closed segment may have gone without a checksum check. It is
 	// nil unless every broker reports it.
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
@@ -105,7 +105,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	}
 	h := Health{ScrubAgeSeconds: scrubAge(s.Brokers), Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
-		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing, Unknown: v.Unknown,
+		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing, Unasked: v.Unknown,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
 		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p healthcheck.Partition) bool { return p.MinISR == 0 && !s.Foreign }),

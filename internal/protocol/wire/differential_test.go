@@ -86,6 +86,16 @@ var ownMembers = map[string]ownMember{
 	"DeleteGroupsRequest.AcceptGroup":     {100, 0},
 	"DeleteGroupsRequest.Accepted":        {101, 0},
 
+	"ListGroupsRequest.Coverage":          {CoverageTag, 0},
+	"ListGroupsRequest.Unstarted":         {UnstartedGroupsTag, 0},
+	"ListGroupsResponse.Partitions":       {101, -1},
+	"ListGroupsResponse.Listed":           {102, 0},
+	"ListTransactionsRequest.Coverage":    {CoverageTag, 0},
+	"ListTransactionsResponse.Partitions": {101, -1},
+	"ListTransactionsResponse.Listed":     {102, 0},
+	"OffsetFetchRequestGroup.Unstarted":   {UnstartedTag, 0},
+	"OffsetFetchResponseGroup.Unstarted":  {UnstartedTag, 0},
+
 	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 
