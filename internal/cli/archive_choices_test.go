@@ -35,6 +35,8 @@ func TestArchive_PatternsIDsAndAThrottle(t *testing.T) {
 	a.has("first", numbered(0, 10))
 	a.alone("cat orders").want(t, 0, "--id="+advice[2])
 	a.alone(`cat orders -f %v\n `+advice[1]).want(t, 0).prints(t, numbered(0, 10))
+	a.run("topic delete orders -y").want(t, 0)
+	a.archive("restore --topic orders --dry-run").want(t, 0, "by auto.offset.reset", "`holdfast group seek GROUP --topic TOPIC --to start`")
 }
 
 func TestArchive_AnUnreadablePointIsPassedOverAloud(t *testing.T) {

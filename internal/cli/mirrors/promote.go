@@ -220,6 +220,11 @@ func (o *promoteRun) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if plan.GroupsUnchecked != "" {
 		p.Line("warning: %s.", cutover.UncheckedGroupsText(plan.GroupsUnchecked))
 	}
+	if plan.NoImpliedOffsets {
+		p.Line("warning: the source runs Holdfast 0.6.0 or earlier, which cannot report a group that has been stopped since its " +
+			"topic was recreated. Such a group gets no offset here, and with auto.offset.reset=latest it skips the topic's records.")
+		p.Line("  Upgrade the source first, or run `holdfast group seek GROUP --topic TOPIC --to start` here before such a group starts.")
+	}
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeMoves(p, plan.Groups, wide)

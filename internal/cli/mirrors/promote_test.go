@@ -40,3 +40,13 @@ func TestPlan_SaysHowToAdvanceTheStartOffsetOfADrainedQueue(t *testing.T) {
 		}
 	}
 }
+
+func TestPlan_SaysWhatAnOlderSourceCannotReport(t *testing.T) {
+	for _, isOlder := range []bool{false, true} {
+		var p page
+		(&promoteRun{}).writePlan(&p, cutover.PromotionPlan{NoImpliedOffsets: isOlder}, false)
+		if strings.Contains(p.String(), "Upgrade the source first, or run `holdfast group seek") != isOlder {
+			t.Errorf("want the advice: %t, got:\n%s", isOlder, p.String())
+		}
+	}
+}

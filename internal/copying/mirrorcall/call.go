@@ -153,6 +153,7 @@ type Reply struct {
 	Offsets          mirrorsource.Offsets            `json:"offsets,omitzero"`
 	Groups           []mirrorsource.Group            `json:"groups,omitzero"`
 	GroupsUnchecked  string                          `json:"groups_unchecked,omitzero"` // see mirrorsource.GroupList
+	GroupsUntagged   bool                            `json:"groups_untagged,omitzero"`  // see mirrorsource.GroupList
 	Sizes            map[string]int64                `json:"sizes,omitzero"`            // size of one replica in bytes, by topic
 	Writers          map[string]mirrorsource.Writers `json:"writers,omitzero"`
 	Access           mirrorsource.Access             `json:"access,omitzero"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 )
@@ -32,6 +33,16 @@ const PausedKey = "holdfast.deletion.paused"
 func IsPaused(settings map[string]map[string]string) bool {
 	for _, ofTopic := range settings {
 		if ofTopic[PausedKey] != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// IsHoldfast reports whether the configs of a source's topics show that the source is a Holdfast cluster.
+func IsHoldfast(settings map[string]map[string]string) bool {
+	for _, ofTopic := range settings {
+		if _, has := ofTopic[config.AcksPolicyKey]; has {
 			return true
 		}
 	}
@@ -187,6 +198,9 @@ type ControllerStatus struct {
 	// have no mirror. It holds at most NotesMax of UnseenCount names.
 	Unseen      []string `json:"unseen,omitzero"`
 	UnseenCount int      `json:"unseen_count,omitzero"`
+	// NoImpliedOffsets is true if a standby's source is a Holdfast cluster that cannot report the stopped groups of recreated
+	// topics. It is false until this controller has reached the source.
+	NoImpliedOffsets bool `json:"no_implied_offsets,omitzero"`
 	// Untiered holds the mirrors that are not tiered although their source topics are.
 	Untiered []UntieredTopic `json:"untiered,omitzero"`
 }

@@ -28,6 +28,7 @@ func (s *Source) Groups(ctx context.Context, names []string, exact bool) (all mi
 	if err != nil {
 		return all, failure("ask the source for its groups", err)
 	}
+	all.Untagged = listed.Untagged
 	mayLack := len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return listed.ByName[name].Group == "" })
 	if mayLack && listed.Missing != nil {
 		all.Missing = mirrorsource.Errorf(mirrorsource.GroupsUnlisted, "the source has not listed all of its groups: %v", listed.Missing)

@@ -143,6 +143,8 @@ type GroupList struct {
 	Missing *Error
 	// Unchecked says why it is unknown whether all coordinators have. It is empty if that is known.
 	Unchecked string
+	// Untagged is true if a broker does not report in which partitions a group without an offset begins at the log start.
+	Untagged bool
 }
 
 // Complete returns the groups, or an error if some are known to be missing.

@@ -145,7 +145,7 @@ func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, su
 	case mirrorcall.GetGroups:
 		var listed mirrorsource.GroupList
 		if listed, err = from.Groups(ctx, call.Groups, true); err == nil {
-			a.GroupsUnchecked = listed.Unchecked
+			a.GroupsUnchecked, a.GroupsUntagged = listed.Unchecked, listed.Untagged
 			a.Groups, err = listed.Complete()
 		}
 	case mirrorcall.GetSizes:

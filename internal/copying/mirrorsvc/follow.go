@@ -116,7 +116,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 		return f, err
 	}
 	k.mu.Lock()
-	k.polledAt = k.s.o.Clock.Now()
+	k.polledAt, k.status.NoImpliedOffsets = k.s.o.Clock.Now(), k.isUntagged && mirrorcall.IsHoldfast(v.settings)
 	k.mu.Unlock()
 	if err = k.rememberPause(ctx, l, v); err != nil {
 		return f, err

@@ -38,7 +38,8 @@ type linkController struct {
 	changed chan struct{}
 	schemas *schemaCopier
 
-	// Only the goroutine that calls poll uses the next three fields.
+	// Only the goroutine that calls poll uses the next four fields.
+	isUntagged         bool // see mirrorsource.GroupList
 	renewedAt          time.Time
 	promoted           promotedWatch
 	hasNotedTombstones bool
@@ -222,6 +223,9 @@ func (k *linkController) readOffsets(ctx context.Context, from Source, r *mirror
 	defer cancel()
 	r.Begin(k.s.o.Clock.Now())
 	listed, err := from.Groups(ctx, nil, false)
+	if err == nil {
+		k.isUntagged = listed.Untagged
+	}
 	r.SetOffsets(listed.Groups)
 	r.NoteUnlisted(listed.Missing)
 	return err

@@ -40,6 +40,11 @@ func (p *restorePlanner) warnOfSameName(ctx context.Context) {
 	if len(p.SameName) > sameNameWarningsMax {
 		p.warn("still more topics have had these names; -O json lists up to %d", archivecall.ItemsMax)
 	}
+	if len(p.SameName) > 0 && !p.skipsGroups() { // A point does not say which release has made it.
+		p.warn("if Holdfast 0.6.0 or earlier made this point, a group that read an earlier topic of the same name may have no offset " +
+			"here. It then begins by auto.offset.reset, and may skip the records. Before it starts, run " +
+			"`holdfast group seek GROUP --topic TOPIC --to start`")
+	}
 	if err != nil || others.Partial { // Only warn, because the restore does not need the other points.
 		p.warn("not all other points could be searched for other topics of the same name; `holdfast archive list --time TIME` " +
 			"shows the topics of one")

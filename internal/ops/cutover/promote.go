@@ -73,6 +73,9 @@ type PromotionPlan struct {
 	Groups    []GroupMigration `json:"groups,omitzero"`
 	// GroupsUnchecked says why it is unknown whether the source has listed all of its groups.
 	GroupsUnchecked string `json:"groups_unchecked,omitzero"`
+	// NoImpliedOffsets is true if the source is known to be a Holdfast cluster that cannot report the stopped groups of
+	// recreated topics.
+	NoImpliedOffsets bool `json:"no_implied_offsets,omitzero"`
 	// Redeliveries says which jobs the share groups get here although they would not get them at the source.
 	Redeliveries []mirrorsource.Redelivery `json:"redeliveries,omitzero"`
 	// Failback says what will make a failback of the topics impossible.
@@ -234,7 +237,11 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	} else {
 		p.Partial.Groups = slices.DeleteFunc(p.Partial.Groups, func(x AffectedGroup) bool { return len(x.Others) == 0 })
 	}
-	p.GroupsUnchecked = p.snapshot.unchecked
+	p.GroupsUnchecked = p.snapshot.doubts.unchecked
+	p.NoImpliedOffsets = p.snapshot.doubts.isUntagged && mirrorcall.IsHoldfast(p.snapshot.settings)
+	if c := p.scope.status.Controller; r.Force && c != nil {
+		p.NoImpliedOffsets = c.NoImpliedOffsets
+	}
 	p.Unmirrored = sampleOf(unmirrored(p.snapshot.cluster, p.scope.status))
 	p.Losses, p.Failback = lossesOf(p.scope.topics), windowAtPromotion(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.promotedTopics(r), mirrorcall.Never

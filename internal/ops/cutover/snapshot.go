@@ -15,7 +15,7 @@ type sourceSnapshot struct {
 	cluster      mirrorsource.Cluster
 	settings     map[string]map[string]string
 	groups       []mirrorsource.Group
-	unchecked    string // why it is unknown whether `groups` has all groups
+	doubts       groupDoubts
 	starts, ends mirrorsource.Offsets
 	inputs       mirrorsource.Offsets // end offsets of the topics that stay mirrors, which keep growing
 	at           time.Time            // when the last reply arrived
@@ -30,7 +30,7 @@ func (l Link) snapshotSource(ctx context.Context, topics []string, inputs ...str
 	if s.starts, err = l.offsets(ctx, topics, mirrorsource.Start); err != nil {
 		return s, err
 	}
-	if s.groups, s.unchecked, err = l.listGroups(ctx, nil); err != nil {
+	if s.groups, s.doubts, err = l.listGroups(ctx, nil); err != nil {
 		return s, err
 	}
 	if s.ends, err = l.offsets(ctx, slices.Concat(topics, inputs), mirrorsource.End); err != nil {
@@ -81,9 +81,9 @@ const groupTries = 10
 
 // groups returns the named groups of the source, or all groups if names is empty, sorted by name.
 func (l Link) groups(ctx context.Context, names []string) ([]mirrorsource.Group, error) {
-	all, unchecked, err := l.listGroups(ctx, names)
-	if unchecked != "" && len(names) == 0 {
-		l.progressf("warning: %s", UncheckedGroupsText(unchecked))
+	all, doubts, err := l.listGroups(ctx, names)
+	if doubts.unchecked != "" && len(names) == 0 {
+		l.progressf("warning: %s", UncheckedGroupsText(doubts.unchecked))
 	}
 	return all, err
 }
@@ -93,14 +93,20 @@ func UncheckedGroupsText(why string) string {
 	return "groups may be missing, because " + why + ". Check that no broker of the source is down"
 }
 
+// groupDoubts says what a list of the source's groups may lack. mirrorsource.GroupList explains the fields.
+type groupDoubts struct {
+	unchecked  string
+	isUntagged bool
+}
+
 // listGroups is like groups, but returns why the list could not be checked instead of warning of it.
-func (l Link) listGroups(ctx context.Context, names []string) (all []mirrorsource.Group, unchecked string, _ error) {
+func (l Link) listGroups(ctx context.Context, names []string) (all []mirrorsource.Group, doubts groupDoubts, _ error) {
 	for try := 1; ; try++ {
 		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroups, Groups: names})
 		if err != nil {
-			return nil, "", err
+			return nil, doubts, err
 		}
-		names, unchecked = nil, cmp.Or(unchecked, a.GroupsUnchecked)
+		names, doubts = nil, groupDoubts{cmp.Or(doubts.unchecked, a.GroupsUnchecked), doubts.isUntagged || a.GroupsUntagged}
 		for _, g := range a.Groups {
 			if g.Error != nil && g.Error.Cause != mirrorsource.Forbidden && try < groupTries {
 				names = append(names, g.Name)
@@ -110,7 +116,7 @@ func (l Link) listGroups(ctx context.Context, names []string) (all []mirrorsourc
 		}
 		if len(names) == 0 {
 			slices.SortFunc(all, byName)
-			return all, unchecked, nil
+			return all, doubts, nil
 		}
 	}
 }

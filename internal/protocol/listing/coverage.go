@@ -28,6 +28,8 @@ type Coverage struct {
 	Unchecked error
 	// Silent holds the brokers that have not answered. It is empty unless Missing is set.
 	Silent []Silent
+	// Untagged is true if a broker has answered without the tagged fields, as Kafka and Holdfast 0.6.0 do.
+	Untagged bool
 }
 
 // Silent is a broker that has not returned its part of a list.
@@ -81,7 +83,9 @@ func cover(ctx context.Context, cl kmsg.Requestor, topic string, ask func() []an
 			t.add(ask())
 		}
 	}
-	return t.coverage(), nil
+	c := t.coverage()
+	c.Untagged = t.needsLeaders
+	return c, nil
 }
 
 // wait pauses by the clock of contexts, as the client's own retries do. It reports whether ctx has time left.
