@@ -75,7 +75,7 @@ type JoinRequest struct {
 type CommitRequest struct {
 	*wire.OffsetCommitRequest
 	Version int16
-	// Connection names the one on which it came. Empty: this broker commits for itself.
+	// Connection names the one on which it came. Empty: this broker commits for itself, or for a failback.
 	Connection string
 
 	isInTransaction bool

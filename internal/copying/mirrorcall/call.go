@@ -7,6 +7,10 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
+// FailbackMember is the member id with which a failback commits offsets at the source, from outside the group. It tells a
+// Holdfast source that the group has read up to these offsets in another cluster.
+const FailbackMember = "holdfast-failback"
+
 // Kind is the operation that a Call requests. The comment on each kind names the Call fields that it reads and the
 // Reply fields that it sets.
 type Kind string

@@ -102,20 +102,19 @@ func (s clusterClient) offsets(ctx context.Context, mark mirrorsource.OffsetKind
 	return all, err
 }
 
-// groups returns all groups, or fails if some are known to be missing. `unchecked` says why that is unknown.
-func (s clusterClient) groups(ctx context.Context) (_ []mirrorsource.Group, unchecked string, _ error) {
-	all, err := queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) ([]mirrorsource.Group, error) {
+// groups returns all groups, or fails if some are known to be missing.
+func (s clusterClient) groups(ctx context.Context) (mirrorsource.GroupList, error) {
+	all, err := queryCluster(ctx, s, func(ctx context.Context, r *mirrorclient.Source) (mirrorsource.GroupList, error) {
 		listed, err := r.Groups(ctx, nil, true)
-		if err != nil {
-			return nil, err
+		if err == nil {
+			listed.Groups, err = listed.Complete()
 		}
-		unchecked = listed.Unchecked
-		return listed.Complete()
+		return listed, err
 	})
-	for i := range all {
-		all[i].Error = s.reworded(all[i].Error)
+	for i, g := range all.Groups {
+		all.Groups[i].Error = s.reworded(g.Error)
 	}
-	return all, unchecked, err
+	return all, err
 }
 
 // topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not

@@ -76,7 +76,7 @@ func TestCommit_FollowsTheCoordinatorOfAShareGroup(t *testing.T) {
 		}
 		return answer, nil, true
 	})
-	if err := w.there().commit(t.Context(), reset); err != nil {
+	if err := w.there().commit(t.Context(), reset, ""); err != nil {
 		t.Error(err)
 	}
 }

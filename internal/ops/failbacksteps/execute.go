@@ -216,7 +216,7 @@ func (p *Plan) refuse(place string, err error) {
 func (w Failback) commitGroups(ctx context.Context, p *Plan) bool {
 	failures := make([]error, len(p.Groups))
 	fanout.Each(len(p.Groups), partitionsAtOnce, func(i int) {
-		failures[i] = w.retry(ctx, func() error { return w.there().commit(ctx, p.Groups[i]) })
+		failures[i] = w.retry(ctx, func() error { return w.there().commit(ctx, p.Groups[i], p.snapshot.member) })
 	})
 	for i, err := range failures {
 		p.refuse("group "+p.Groups[i].Group, err)
@@ -248,7 +248,7 @@ func (w Failback) finish(ctx context.Context, p *Plan) error {
 func (w Failback) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 	then := &p.snapshot
 	err := w.retry(ctx, func() error {
-		here, _, err := w.here().groups(ctx)
+		here, err := w.here().groups(ctx)
 		if err != nil {
 			return err
 		}
@@ -261,7 +261,7 @@ func (w Failback) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ erro
 			return err
 		}
 		groups, hidden := now.topicStates()
-		groups.Here, groups.There, groups.Named, groups.Safe = here, then.there.groups, w.Groups, then.safe
+		groups.Here, groups.There, groups.Named, groups.Safe = here.Groups, then.there.groups, w.Groups, then.safe
 		c := groups.Choose()
 		isSame = waits == "" && hidden == nil && len(c.Obstacles) == 0 && slices.EqualFunc(c.Resets, p.Groups, isSameHere) &&
 			reflect.DeepEqual(ends, then.here.ends) && reflect.DeepEqual(now.there.ends, then.there.ends) && now.keepsAll(then)

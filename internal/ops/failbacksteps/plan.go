@@ -229,11 +229,18 @@ func (w Failback) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	if hidden != nil {
 		return hidden
 	}
-	if s.here.groups, s.here.groupsUnchecked, err = w.here().groups(ctx); err != nil {
+	here, err := w.here().groups(ctx)
+	if err != nil {
 		return err
 	}
-	if s.there.groups, s.there.groupsUnchecked, err = w.there().groups(ctx); err != nil {
+	there, err := w.there().groups(ctx)
+	if err != nil {
 		return err
+	}
+	s.here.groups, s.here.groupsUnchecked = here.Groups, here.Unchecked
+	s.there.groups, s.there.groupsUnchecked = there.Groups, there.Unchecked
+	if !there.Untagged {
+		s.member = mirrorcall.FailbackMember
 	}
 	groups.Here, groups.There, groups.Named = s.here.groups, s.there.groups, w.Groups
 	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.OutsidePartitions(groups.Choose().Resets))

@@ -35,6 +35,7 @@ type failbackSnapshot struct {
 	logs      map[kafka.TopicPartition]cutover.LocalLog
 	safe      map[kafka.TopicPartition]kafka.Offset // the highest offset that a group may get at the source, per partition
 	obstacles []failback.Obstacle
+	member    string // mirrorcall.FailbackMember, or empty if the source does not know it
 }
 
 // clusterView is one cluster's part of a failbackSnapshot.

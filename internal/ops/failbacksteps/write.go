@@ -93,7 +93,7 @@ func (s clusterClient) produce(ctx context.Context, at target, b failback.Batch)
 
 // commit gives a group the offsets and share group subscriptions that it lacks at the source. The group must have
 // no members there.
-func (s clusterClient) commit(ctx context.Context, m failback.GroupReset) error {
+func (s clusterClient) commit(ctx context.Context, m failback.GroupReset, member string) error {
 	const what = "commit its offsets"
 	due := append(m.Due(), m.Starts...)
 	// sort by topic, because a request must list each topic only once
@@ -110,7 +110,7 @@ func (s clusterClient) commit(ctx context.Context, m failback.GroupReset) error 
 	case m.Share:
 		err = sharesettings.AtCoordinator(ctx, adm, m.Group, func() error { return s.commitStarts(ctx, m.Group, due) })
 	default:
-		err = s.commitOffsets(ctx, m.Group, due)
+		err = s.commitOffsets(ctx, m.Group, member, due)
 	}
 	if err == nil && len(m.Subscribed) > 0 {
 		err = sharesettings.AtCoordinator(ctx, adm, m.Group, func() error { return s.subscribe(ctx, m.Group, m.Subscribed) })
@@ -128,12 +128,40 @@ func (s clusterClient) commit(ctx context.Context, m failback.GroupReset) error 
 
 // commitOffsets commits a consumer group's offsets at the source. It omits the leader epoch, because this cluster's
 // epochs mean nothing there.
-func (s clusterClient) commitOffsets(ctx context.Context, group string, due []failback.Offset) error {
-	var offsets kadm.Offsets
+func (s clusterClient) commitOffsets(ctx context.Context, group, member string, due []failback.Offset) error {
+	var names []string
 	for _, x := range due {
-		offsets.Add(kadm.Offset{Topic: x.Topic, Partition: int32(x.Partition), At: int64(x.There), LeaderEpoch: -1, Metadata: x.Metadata})
+		names = append(names, x.Topic)
 	}
-	return kadm.NewClient(s.client).CommitAllOffsets(ctx, group, offsets)
+	cluster, err := s.cluster(ctx, slices.Compact(names)) // From version 10 on, the request has topic ids.
+	if err != nil {
+		return err
+	}
+	q := kmsg.NewPtrOffsetCommitRequest()
+	q.Group, q.MemberID = group, member
+	for _, x := range due {
+		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != x.Topic {
+			q.Topics = append(q.Topics, kmsg.OffsetCommitRequestTopic{Topic: x.Topic, TopicID: cluster.Topics[x.Topic].ID})
+		}
+		p := kmsg.NewOffsetCommitRequestTopicPartition()
+		p.Partition, p.Offset, p.Metadata = int32(x.Partition), int64(x.There), &x.Metadata
+		t := &q.Topics[len(q.Topics)-1]
+		t.Partitions = append(t.Partitions, p)
+	}
+	answer, err := q.RequestWith(ctx, s.client)
+	if err != nil {
+		return err
+	}
+	code, answered := int16(0), 0
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			code, answered = cmp.Or(code, p.ErrorCode), answered+1
+		}
+	}
+	if code == 0 && answered < len(due) {
+		return fmt.Errorf("the answer has %d of %d partitions", answered, len(due))
+	}
+	return kerr.ErrorForCode(code)
 }
 
 func (s clusterClient) commitStarts(ctx context.Context, group string, due []failback.Offset) error {

@@ -18,6 +18,7 @@ package api
 import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -37,13 +38,17 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 	accepted := q
 	accepted.Topics = c.known
 	a.checkBeforeCommit(&accepted)
+	from := connectionOf(r)
+	if q.Generation < 0 && q.MemberID == mirrorcall.FailbackMember {
+		from = "" // Like a mirror's offsets, these are no position that a consumer has kept from an earlier log.
+	}
 	g := a.newGrouped(r, 1, a.settings().OffsetsCommitTimeout)
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return c.response(parts[0].Code, nil)
 		}
 		return a.noteCommit(&g.request, &q, c.response(kafka.ErrNone, parts[0].Value.(*wire.OffsetCommitResponse)))
-	}, a.o.Coord.CommitFrom(g.waiter, connectionOf(r), r.Header.Version, &accepted))
+	}, a.o.Coord.CommitFrom(g.waiter, from, r.Header.Version, &accepted))
 }
 
 // committing is an OffsetCommit with what is wrong about its partitions.
