@@ -6,10 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/schema"
 )
 
 // Limits holds the configs of a source topic that affect failed-back records. A limit that the topic does not have
@@ -20,6 +22,7 @@ type Limits struct {
 	BeforeMs, AfterMs           int64
 	IsCompacted, IsRestamping   bool
 	Codec                       *record.Codec // nil if the topic keeps the producer's compression
+	Validation                  schema.Validation
 }
 
 // LimitsOf parses the effective configs of a source topic. It fails instead of assuming defaults if cleanup.policy,
@@ -43,7 +46,7 @@ func LimitsOf(settings map[string]string) (l Limits, err *mirrorsource.Error) {
 	}
 	l = Limits{BatchBytes: min(bound("max.message.bytes"), bound("segment.bytes")), RetentionMs: math.MaxInt64,
 		RetentionBytes: math.MaxInt64, IsCompacted: strings.Contains(settings["cleanup.policy"], "compact"),
-		IsRestamping: settings["message.timestamp.type"] == "LogAppendTime"}
+		IsRestamping: settings["message.timestamp.type"] == "LogAppendTime", Validation: config.SchemaValidation(settings)}
 	if strings.Contains(settings["cleanup.policy"], "delete") {
 		l.RetentionMs, l.RetentionBytes = bound("retention.ms"), bound("retention.bytes")
 	}
@@ -62,7 +65,7 @@ type RecordStats struct {
 	Records, Present int64 // Present counts the records that the source already has
 	Bytes            int64
 	// oldest is taken over all records. The other extremes cover only the records that the source lacks.
-	oldest, oldestDue, newestDue, largest, keyless extreme
+	oldest, oldestDue, newestDue, largest, keyless, withoutID extreme
 }
 
 // extreme tracks the offset of the record with the highest or lowest value of some property.
@@ -101,9 +104,29 @@ func (t *RecordStats) add(x Record, l Limits) error {
 	if x.Key == nil {
 		t.keyless.lower(x.Offset, 0)
 	}
+	if l.lacksSchemaID(x) {
+		t.withoutID.lower(x.Offset, 0)
+	}
 	size, err := l.sizeAlone(x)
 	t.largest.raise(x.Offset, size)
 	return err
+}
+
+// lacksSchemaID reports whether a part of the record that the source validates has no schema id. It does not check whether an
+// id belongs to a subject that fits the topic.
+func (l Limits) lacksSchemaID(x Record) bool {
+	if !l.Validation.IsOn() {
+		return false
+	}
+	var headers schema.IDHeaders
+	for _, h := range x.Headers {
+		headers.Add(string(h.Key), h.Value)
+	}
+	lacks := func(strategy schema.Strategy, data, header []byte) bool {
+		_, found, _ := schema.FrameOf(data, header) // A malformed header has no id.
+		return strategy != "" && data != nil && !found
+	}
+	return lacks(l.Validation.Key, x.Key, headers.Key) || lacks(l.Validation.Value, x.Value, headers.Value)
 }
 
 // readMargin is the minimum time for which the source must retain the oldest failed-back record, so that consumers
@@ -142,6 +165,10 @@ func (l Limits) Check(t RecordStats, now kafka.Timestamp) (list []*mirrorsource.
 	}
 	if l.IsCompacted && t.keyless.isSet {
 		refuse(Unfit, "offset %d has no key; take compact out of cleanup.policy at the source", t.keyless.at)
+	}
+	if t.withoutID.isSet {
+		refuse(Unfit, "offset %d has no schema id; turn off the topic's schema id validation at the source until the records are back",
+			t.withoutID.at)
 	}
 	return list
 }

@@ -176,7 +176,20 @@ func (w Failback) compareTopicSettings(ctx context.Context, d *differences, s *f
 			}
 		}
 		d.add("settings", "topic "+t.Name+" has other settings", changedSettings(here, s.settings[t.Name], maps.Keys(here)))
+		d.add("settings", "topic "+t.Name+" validates schema ids at the source, which may refuse records that this cluster accepts",
+			stricterValidation(t.Name, here, s.settings[t.Name]))
 	}
+}
+
+// stricterValidation describes what the source demands of schema ids and this cluster does not. These settings have no value
+// where they are not set, so changedSettings misses them if only the source has them.
+func stricterValidation(topic string, here, there map[string]string) (texts []string) {
+	for _, rule := range config.SchemaValidation(there).Rules(topic) {
+		if !slices.Contains(config.SchemaValidation(here).Rules(topic), rule) {
+			texts = append(texts, fmt.Sprintf("confluent.%s.schema.validation demands an id of %s", rule.Part, rule))
+		}
+	}
+	return texts
 }
 
 // compareGroupSettings compares the config overrides of the groups that fail back, and of the groups that have

@@ -2,11 +2,14 @@ package mirrors_test
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/copying/failback"
 	"holdfast/internal/ops/cutover"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -34,5 +37,24 @@ func TestMirrorSchemas_ValidationBeginsWithThePromotion(t *testing.T) {
 		if err := brokertest.ProduceOne(s.Target.Admin, "orders", "plain"); !errors.Is(err, kerr.InvalidRecord) {
 			t.Errorf("a record without an id gets %v", err)
 		}
+	})
+}
+
+func TestMoveBack_ChecksTheValidationOfTheSource(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		const key = "confluent.value.schema.validation"
+		s := startPromoted(t, 1)
+		s.Source.SetTopic("orders", key, "true")
+		p, err := s.FailbackOf("orders").Plan(t.Context())
+		if err != nil || len(p.Obstacles) > 0 || !strings.Contains(fmt.Sprint(p.Differences), key) {
+			t.Errorf("the plan has the obstacles %v and the differences %v (%v), want only %s", p.Obstacles, p.Differences, err, key)
+		}
+		writeKeyed(s.Target, "orders", 0, 1, 1)
+		if wantKept(s, s.FailbackOf("orders"), failback.Unfit, "orders-0").Closed {
+			t.Error("the topic was closed before the refusal")
+		}
+		s.Source.SetTopic("orders", key, "false")
+		s.WantFailback(s.FailbackOf("orders"))
+		wantSameRecords(s, "orders", 11)
 	})
 }
