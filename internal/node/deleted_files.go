@@ -63,6 +63,9 @@ func (w *fileWatch) restore(ctx context.Context, n *Node) {
 		return
 	}
 	w.last.Store(now)
+	if (before == nil || before.err == nil) && n.built.Load() {
+		n.broker.NoteDeletedFiles()
+	}
 	if before == nil || before.err == nil || now.err == nil {
 		n.o.Log.Error("somebody has deleted files of this broker: writing them again", "files", now.files, "error", now.err)
 	}

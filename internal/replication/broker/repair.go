@@ -33,6 +33,9 @@ var ErrNothingMissing = repair.ErrNothingMissing
 // Corrupt returns the segments with unrepaired corruption, by file name, of the partitions that clients can use.
 func (b *Broker) Corrupt() map[string]error { return b.repairer.Corrupt() }
 
+// NoteDeletedFiles makes the broker check all its partitions for deleted files within a second.
+func (b *Broker) NoteDeletedFiles() { b.repairer.NoteDeletedFiles() }
+
 // Denied returns the files of open logs that could not be read for lack of permission.
 func (b *Broker) Denied() []string { return b.repairer.Denied() }
 

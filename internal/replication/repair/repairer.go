@@ -112,7 +112,7 @@ type Repairer struct {
 	savedProgress datadir.ScrubProgress
 	lastTotals    atomic.Pointer[scrubTotals]
 
-	fileMissing atomic.Bool // fileMissing is set when a read fails because a segment file does not exist.
+	fileMissing atomic.Bool // fileMissing is set when a file of the data directory was found missing.
 	// repairs.kick wakes RunScrub when a reader is waiting for corrupt records to be repaired.
 	repairs struct{ kick chan struct{} }
 }

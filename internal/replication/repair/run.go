@@ -11,6 +11,7 @@ func (b *Repairer) RunScrub(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			s.checkFilesBeforeStop()
 			s.store()
 			return
 		case <-t.C():

@@ -20,8 +20,8 @@ const (
 	fileChecksPerTick = 16
 )
 
-// checkFiles checks the next few partitions for deleted segment files. It checks all partitions at once if a read
-// has failed on a missing file.
+// checkFiles checks the next few partitions for deleted segment files. It checks all partitions at once if any
+// file was found missing, because a clean-up job seldom deletes only one.
 func (s *scrub) checkFiles() {
 	n, now := fileChecksPerTick, s.b.o.Env.Clock.Now()
 	if s.b.fileMissing.Swap(false) {
@@ -35,7 +35,20 @@ func (s *scrub) checkFiles() {
 	var list []*partition.Partition
 	list, s.looked = s.b.host.PartitionsFrom(s.looked, n)
 	for _, p := range list {
-		s.b.restoreFiles(p)
+		if s.b.restoreFiles(p) && n != math.MaxInt {
+			s.b.NoteDeletedFiles()
+		}
+	}
+}
+
+// NoteDeletedFiles makes the next tick check all partitions for deleted files.
+func (b *Repairer) NoteDeletedFiles() { b.fileMissing.Store(true) }
+
+// checkFilesBeforeStop checks all partitions, because a deleted file that is still open is gone when it is closed.
+func (s *scrub) checkFilesBeforeStop() {
+	if dir := s.b.o.Dir; dir.Err() == nil && dir.CheckPath() == nil {
+		s.b.NoteDeletedFiles()
+		s.checkFiles()
 	}
 }
 
@@ -54,8 +67,9 @@ func (b *Repairer) restoreSmallFiles(p *partition.Partition) {
 }
 
 // restoreFiles recreates a partition's deleted segment files. A file that is still open is restored from its file
-// descriptor. Any other file is recorded as corrupt, so that it is repaired from another replica.
-func (b *Repairer) restoreFiles(p *partition.Partition) {
+// descriptor. Any other file is recorded as corrupt, so that it is repaired from another replica. The result says
+// whether a segment file was missing.
+func (b *Repairer) restoreFiles(p *partition.Partition) bool {
 	gone, lacksOthers, err := p.Log().Vanished()
 	if lacksOthers {
 		b.restoreSmallFiles(p)
@@ -65,7 +79,7 @@ func (b *Repairer) restoreFiles(p *partition.Partition) {
 			b.o.Log.Warn("cannot look whether the files of a partition are there",
 				"topic", p.Topic(), "partition", p.ID().Partition, "error", err)
 		}
-		return
+		return false
 	}
 	if file := p.Log().Writes(); slices.ContainsFunc(gone, func(s *log.Segment) bool { return s.Name() == file }) {
 		err = p.CloseSegment(file)
@@ -76,6 +90,7 @@ func (b *Repairer) restoreFiles(p *partition.Partition) {
 	for _, corruptErr := range lost {
 		b.noteCorrupt(p, corruptErr)
 	}
+	return true
 }
 
 // isFileMissing reports whether a read failed because the file does not exist.

@@ -167,3 +167,31 @@ func TestDeletedFiles_AVolumeOverTheDirectoryStopsTheBroker(t *testing.T) {
 		}
 	})
 }
+
+// A clean-up job deletes *.log on all brokers. Their round through the partitions would take a minute.
+func TestDeletedFiles_OpenSegmentsComeBackAtOnceOrAtTheStop(t *testing.T) {
+	for name, end := range map[string]func(*brokertest.Cluster){
+		"stopped at once": (*brokertest.Cluster).StopAll,
+		"killed after seven seconds": func(f *brokertest.Cluster) {
+			<-time.After(7 * time.Second)
+			for _, b := range f.Brokers {
+				b.Kill(1)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			brokertest.Bubble(t, func(t *testing.T) {
+				f := startWithRecords(t)
+				for _, b := range f.Brokers {
+					kinds := filesByKind(b)
+					for _, file := range slices.Concat(kinds["t-0/N.log"], kinds["__cluster_metadata-0/N.log"]) {
+						f.Must(b.Env.Disk.Remove(file))
+					}
+				}
+				end(f)
+				f.StartAll()
+				brokertest.WantValues(t, f.ReadAll("t", 0, 20), brokertest.Numbers(0, 20))
+			})
+		})
+	}
+}
