@@ -199,7 +199,7 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 		for _, synonym := range k.Broker {
 			competing, ofDefault = append(competing, b.competing(synonym.Name)...), synonym.Name
 		}
-		competing = append(competing, Competing{Name: ofDefault, Value: &k.Default, Source: SourceDefault})
+		competing = append(competing, Competing{Name: ofDefault, Value: new(k.Default), Source: SourceDefault})
 		d := k.describe(competing, false)
 		if inForce, ok := numbers[k.Name]; ok {
 			d.Value = new(strconv.FormatInt(inForce, 10))
