@@ -60,7 +60,9 @@ func TestAssess_DefaultsOnThreeHostsAreSafe(t *testing.T) {
 
 func TestAssess_TwoSitesWithALoweredMinISRAreToldToRaiseIt(t *testing.T) {
 	r := risk.Assess(with(cluster("a/x", "b/y", "c/w", "d/x", "e/y"), ids{1, 2, 4, 5},
-		func(c *risk.Cluster, _ *risk.Topic, p *risk.Partition) { c.Members[2].OnlyController, p.MinISR = true, 2 }))
+		func(c *risk.Cluster, _ *risk.Topic, p *risk.Partition) {
+			c.Members[2].OnlyController, p.MinISR = true, 2
+		}))
 	want := []string{"holdfast topic alter t --set min.insync.replicas=3"}
 	if got := r.Topics[0].Findings; len(got) != 1 || got[0].Severity != finding.CanLose || !slices.Equal(got[0].Commands, want) {
 		t.Errorf("findings = %+v, want a loss that %v prevents", got, want)

@@ -90,7 +90,9 @@ func TestStorm_IgnoresRecordsThatTheLastMemberCouldNotSee(t *testing.T) {
 	s := groups.Storms(59 * minute)[0]
 	s.Offsets = map[kafka.TopicIDPartition]kafka.Offset{{}: 10}
 	for age, want := range map[kafka.Timestamp]bool{2 * minute: false, 10 * minute: true} {
-		ends := func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd { return []EarlierEnd{{AgeMs: int64(age), End: 50}} }
+		ends := func(kafka.TopicIDPartition, kafka.Offset) []EarlierEnd {
+			return []EarlierEnd{{AgeMs: int64(age), End: 50}}
+		}
 		if got := s.DelaysRecords(ends); got != want {
 			t.Errorf("records that are %d ms old: DelaysRecords = %t, want %t", age, got, want)
 		}

@@ -64,7 +64,9 @@ func CheckBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool)
 	began := a.Clock.Now()
 	h, err := CheckOnce(ctx, a, adm, large)
 	// Silent brokers make each check slow, and a late recheck would end without a result.
-	pause := func() bool { return a.Clock.Since(began) < ops.RequestTimeout/3 && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil) }
+	pause := func() bool {
+		return a.Clock.Since(began) < ops.RequestTimeout/3 && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil)
+	}
 	for try := 0; try < rechecksMax && err == nil && h.mayBeTransient && pause(); try++ {
 		// Check again: the ISRs may predate the settings or come from a lagging broker, or a topic may just have
 		// been deleted.
