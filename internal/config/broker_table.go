@@ -231,7 +231,8 @@ var brokerClusterTable = []Key{
 	{Name: "log.cleaner.threads", Type: Int, Default: "1", Importance: Medium, Dynamic: true, Travel: compared,
 		Doc: "How many partitions are compacted at once, at most 64. 0 pauses compaction."},
 	{Name: "log.cleaner.dedupe.buffer.size", Type: Long, Default: "134217728", Importance: Medium, Dynamic: true, Travel: compared,
-		Doc: "The most memory for keys while partitions are compacted, for all threads together. Keys that do not fit need another pass. Unless it is set, it is at most an eighth of the container's memory limit."},
+		Doc: "The most memory for keys while partitions are compacted, for all threads together. " +
+			"Keys that do not fit need another pass. Unless it is set, it is at most an eighth of the container's memory limit."},
 	{Name: "log.cleaner.io.buffer.size", Type: Int, Default: "524288", Importance: Low, Dynamic: true, Travel: compared,
 		Doc: "How many bytes compaction reads at once."},
 	{Name: "log.cleaner.io.buffer.load.factor", Type: Double, Default: "0.9", Importance: Low, Dynamic: true, Travel: compared,

@@ -113,7 +113,7 @@ func explainCode(err error, code *kerr.Error) error {
 		kerr.TopicAlreadyExists:       "`holdfast topic create --if-not-exists` accepts a topic that exists.",
 		kerr.NotEnoughReplicas:        "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",
 		kerr.MessageTooLarge:          "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",
-		kerr.RequestTimedOut:          "Perhaps too few controllers are running, or this broker is cut off from them; `holdfast cluster health` says which.",
+		kerr.RequestTimedOut:          "Perhaps too few controllers are running, or this broker is cut off; see `holdfast cluster health`.",
 		kerr.InvalidReplicationFactor: "A topic cannot have more replicas than there are brokers; `holdfast cluster info` shows them.",
 		kerr.TransactionalIDNotFound:  "`holdfast txn list --all` shows what exists.",
 		kerr.GroupIDNotFound:          "`holdfast group list` shows what exists.",

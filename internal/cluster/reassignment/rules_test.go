@@ -73,7 +73,8 @@ func (c *cluster) checkMove(m reassignment.Move) {
 		failf("the target %v has fewer racks: %s", m.To, p)
 	case replaces != (m.Cause == meta.ReassignReplace), m.Cause <= meta.ReassignDrain && len(having(goes, c.mustGo)) < max(1, len(goes)):
 		failf("%s takes it from %v, and nobody has asked for that: %s", m.Cause, goes, p)
-	case m.Cause == meta.ReassignSpread && (!p.Narrowed || c.racks(m.To) <= c.racks(was) && c.pairsInOneRack(m.To) >= c.pairsInOneRack(was)):
+	case m.Cause == meta.ReassignSpread &&
+		(!p.Narrowed || c.racks(m.To) <= c.racks(was) && c.pairsInOneRack(m.To) >= c.pairsInOneRack(was)):
 		failf("the target %v restores no rack: %s", m.To, p)
 	case m.Cause == meta.ReassignBalance:
 		c.checkBalancing(m, goes)

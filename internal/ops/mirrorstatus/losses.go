@@ -114,7 +114,8 @@ func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 	switch {
 	case t.IsCopying():
 		return "it is not known whether the source has taken other records there since groups inherited their offsets",
-			"If the source has lost records during this copy, set those groups back; `holdfast group describe` shows their offsets. " + acceptThem
+			"If the source has lost records during this copy, set those groups back; " +
+				"`holdfast group describe` shows their offsets. " + acceptThem
 	case t.Failback.IsClosed():
 		return "it is not known whether the source had lost these returned records before it removed their offsets",
 			"If it has lost records, this may be the only copy: save them with `holdfast consume` before retention does away with them. " +
