@@ -36,6 +36,9 @@ func allocated() uint64 {
 // is in memory at once.
 func TestLargestRequests_AllocateABoundedAmount(t *testing.T) {
 	sizetest.Slow(t)
+	if sizetest.RaceSubset() {
+		t.Skip("the race detector changes what is allocated")
+	}
 	bubble(t, func(t *testing.T) {
 		l := startInContainer(t, 1<<30)
 		defer l.stop()
