@@ -77,7 +77,8 @@ func (c Candidate) before(d Candidate, seats seating) int {
 // ChooseVoters says who votes on metadata, in the order of ids: three where there are so
 // many, or five where so many are only controllers. Where have is more, as many as that, as
 // long as they are not gone. It is always an odd number, because one more survives no more
-// deaths; 0 only without candidates. No rack gets a majority of the votes if candidates of the same rank can prevent that.
+// deaths; 0 only without candidates. No rack gets a majority of the votes if candidates of the same rank can prevent that,
+// even if five voters must become three.
 func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	controllers, usable, most := 0, 0, votersTarget
 	for _, c := range all {
@@ -95,21 +96,54 @@ func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	if controllers >= VotersMax {
 		most = VotersMax
 	}
-	size := max(1, odd(min(most, usable)), min(odd(have), max(votersTarget, odd(usable))))
+	least := max(1, odd(min(most, usable)))
+	size := max(least, min(odd(have), max(votersTarget, odd(usable))))
+	chosen := bestCandidates(all, size)
+	if least == votersTarget && oneRackHasMajority(chosen) {
+		if three := bestCandidates(all, least); areLiveInDifferentRacks(three) {
+			chosen = three
+		}
+	}
+	for _, c := range chosen {
+		voters = append(voters, c.Voter)
+	}
+	slices.SortFunc(voters, func(a, b Voter) int { return cmp.Compare(a.Broker, b.Broker) })
+	return voters
+}
+
+// bestCandidates returns the best `size` candidates, or all if there are fewer.
+func bestCandidates(all []Candidate, size int) (chosen []Candidate) {
 	all, seats := slices.Clone(all), seating{size: size, byRack: map[string]int{}}
 	for i := range all {
 		if size == 1 && all[i].Role == kafka.RoleController {
 			all[i].Role = kafka.RoleBroker // who has the data had better have the only vote: one disk to lose, not two
 		}
 	}
-	for len(voters) < size && len(all) > 0 {
+	for len(chosen) < size && len(all) > 0 {
 		best := slices.MinFunc(all, func(a, b Candidate) int { return a.before(b, seats) })
 		all = slices.DeleteFunc(all, func(c Candidate) bool { return c.Voter == best.Voter })
-		voters = append(voters, best.Voter)
+		chosen = append(chosen, best)
 		seats.byRack[best.Rack]++
 	}
-	slices.SortFunc(voters, func(a, b Voter) int { return cmp.Compare(a.Broker, b.Broker) })
-	return voters
+	return chosen
+}
+
+func countInRack(voters []Candidate, rack string) (n int) {
+	for _, v := range voters {
+		if v.Rack == rack {
+			n++
+		}
+	}
+	return n
+}
+
+func oneRackHasMajority(voters []Candidate) bool {
+	return slices.ContainsFunc(voters, func(v Candidate) bool { return v.Rack != "" && countInRack(voters, v.Rack) > len(voters)/2 })
+}
+
+// areLiveInDifferentRacks needs each rack to be known, because a founder that has not registered yet has none.
+func areLiveInDifferentRacks(voters []Candidate) bool {
+	return !slices.ContainsFunc(voters, func(v Candidate) bool { return v.Away || v.Gone || v.Rack == "" || countInRack(voters, v.Rack) > 1 })
 }
 
 // odd is n, or one less.

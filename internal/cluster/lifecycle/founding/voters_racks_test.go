@@ -51,6 +51,10 @@ func (c rackedCluster) checkVotes(voters uint) error {
 	for _, rack := range "abc" {
 		room += min(c.countIn(rack, ^uint(0)), size/2)
 	}
+	hasThreeRacks := !slices.ContainsFunc([]rune("abc"), func(rack rune) bool { return c.countIn(rack, ^uint(0)) == 0 })
+	if room < size && hasThreeRacks {
+		size = 3
+	}
 	switch {
 	case bits.OnesCount(next) != size:
 		return fmt.Errorf("the next voters are %b, want %d of them", next, size)
@@ -112,6 +116,17 @@ func TestChooseVoters_RankComesBeforeRacks(t *testing.T) {
 		"a witness and one broker of each site vote": {
 			[]Candidate{member(1, both, "a", true), member(2, both, "a", true), member(3, both, "b", false),
 				member(4, controller, "w", true)}, 3, []Voter{{Broker: 1}, {Broker: 3}, {Broker: 4}}},
+		"five dedicated controllers keep their votes in uneven racks": {
+			[]Candidate{member(1, controller, "a", true), member(2, controller, "a", true), member(3, controller, "a", true),
+				member(4, controller, "b", true), member(5, controller, "c", true)}, 5,
+			[]Voter{{Broker: 1}, {Broker: 2}, {Broker: 3}, {Broker: 4}, {Broker: 5}}},
+		"five voters become three if a controller's rack would keep a majority": {
+			[]Candidate{member(1, both, "b", true), member(2, both, "c", true), member(3, both, "c", true),
+				member(4, both, "a", true), member(5, controller, "c", true)}, 5, []Voter{{Broker: 1}, {Broker: 4}, {Broker: 5}}},
+		"five voters stay while one of the three would be away": {
+			[]Candidate{member(1, both, "a", true), member(2, both, "a", true), member(3, both, "a", true),
+				member(4, both, "b", true), {Voter: Voter{Broker: 5}, Rack: "c", Votes: true, Away: true}}, 5,
+			[]Voter{{Broker: 1}, {Broker: 2}, {Broker: 3}, {Broker: 4}, {Broker: 5}}},
 		"the only vote does not go to a broker without a rack": {
 			[]Candidate{member(1, both, "a", true), member(2, both, "", false)}, 1, []Voter{{Broker: 1}}},
 	} {
