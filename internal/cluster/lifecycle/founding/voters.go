@@ -143,7 +143,9 @@ func oneRackHasMajority(voters []Candidate) bool {
 
 // areLiveInDifferentRacks needs each rack to be known, because a founder that has not registered yet has none.
 func areLiveInDifferentRacks(voters []Candidate) bool {
-	return !slices.ContainsFunc(voters, func(v Candidate) bool { return v.Away || v.Gone || v.Rack == "" || countInRack(voters, v.Rack) > 1 })
+	return !slices.ContainsFunc(voters, func(v Candidate) bool {
+		return v.Away || v.Gone || v.Rack == "" || countInRack(voters, v.Rack) > 1
+	})
 }
 
 // odd is n, or one less.
