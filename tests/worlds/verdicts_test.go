@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	healthfinding "holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/protocol/kafka"
@@ -81,6 +82,7 @@ func (w *world) askHealth(lasting []fault, dice *rand.Rand) {
 func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), ops.RequestTimeout)
 	defer cancel()
+	var stopped []int32
 	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
 		ids := []kafka.BrokerID{b.id}
 		seen, err := c.SurveyStop(ctx, kadm.NewClient(c.Client), ids)
@@ -90,6 +92,7 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 		if v := seen.CanStop(ids); v.Worst() != healthfinding.Warning {
 			return fmt.Errorf("%v", v.Obstacles)
 		}
+		stopped = probesStoppedElsewhere(seen.Partitions, b.id)
 		return nil
 	})
 	if err != nil {
@@ -98,13 +101,25 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 	}
 	w.note("operator: %s may stop, and is killed", b.Host)
 	b.Kill(dice.Uint64())
-	w.demandService(fmt.Sprintf("can-stop lets %s stop", b.Host))
+	w.demandService(fmt.Sprintf("can-stop lets %s stop", b.Host), stopped...)
 	w.checkDeadBrokerListing()
 	w.tried("may stop")
 	w.meet("can-stop")
 	if w.calmFor() > 0 {
 		w.main.startMissing()
 	}
+}
+
+// probesStoppedElsewhere returns the partitions of `probes` that already take no writes, and have no replica on member `id`.
+// can-stop promises nothing for them, because the stop does not change them.
+func probesStoppedElsewhere(all []healthcheck.Partition, id kafka.BrokerID) (stopped []int32) {
+	for _, p := range all {
+		takesWrites := p.Leader != kafka.NoBroker && len(p.Present()) >= p.MinISR
+		if p.Topic == probes && !takesWrites && !slices.Contains(p.Replicas, id) {
+			stopped = append(stopped, int32(p.Partition))
+		}
+	}
+	return stopped
 }
 
 // checkDeadBrokerListing checks the Metadata for librdkafka, which still lists a dead broker: no offline replica may be
@@ -128,9 +143,9 @@ func (w *world) checkDeadBrokerListing() {
 	}
 }
 
-// demandService checks that a new client can write a large record to each partition of `probes` and change the
-// metadata.
-func (w *world) demandService(said string) {
+// demandService checks that a new client can write a large record to each partition of `probes`, except those in
+// `stopped`, and change the metadata.
+func (w *world) demandService(said string, stopped ...int32) {
 	c := w.main.client(kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerBatchMaxBytes(4*smallMTU))
 	defer c.Close()
@@ -138,10 +153,13 @@ func (w *world) demandService(said string) {
 	defer cancel()
 	written := make(chan error, replicasEach)
 	for partition := range int32(replicasEach) {
+		if slices.Contains(stopped, partition) {
+			continue
+		}
 		large := &kgo.Record{Topic: probes, Partition: partition, Value: make([]byte, 2*smallMTU)}
 		c.Produce(ctx, large, func(_ *kgo.Record, err error) { written <- err })
 	}
-	for range replicasEach {
+	for range replicasEach - len(stopped) {
 		var err error
 		select {
 		case err = <-written:
