@@ -521,11 +521,9 @@ func (n *Node) limits() server.Limits {
 	if c.ConnectionIdle > 0 {
 		l.Idle = c.ConnectionIdle
 	}
-	switch {
-	case c.QueuedRequestBytes > 0:
+	l.ClientMemory = n.budget(l.ClientMemory, memoryShare)
+	if c.QueuedRequestBytes > 0 {
 		l.ClientMemory = c.QueuedRequestBytes
-	case n.o.Memory > 0:
-		l.ClientMemory = min(l.ClientMemory, max(n.o.Memory/memoryShare, 1))
 	}
 	l.ResponseMemory = n.budget(l.ResponseMemory, 4)
 	l.ReplyMemory = n.budget(l.ReplyMemory, 8)

@@ -15,7 +15,8 @@ type connectionLimit struct {
 
 	mu     sync.Mutex
 	places map[net.Conn]connectionPlace
-	// These lists hold the connections by their state, in the order in which they entered it.
+	// These lists hold the connections that have sent nothing yet, that have a request running, and that wait for their
+	// next request. Each list has the oldest first.
 	silent, active, idle list.List
 }
 
@@ -68,8 +69,9 @@ func (l *connectionLimit) remove(c net.Conn) (wasOpen bool) {
 	return wasOpen
 }
 
-// leastUseful returns the connection that has been idle longest. If none is idle, it returns the oldest of the silent
-// or of the active ones, whichever are more, so that a flood of one kind does not displace the other.
+// leastUseful returns the connection to close, which is the one that has been idle longest. If none is idle, it takes the
+// oldest connection from the longer of the two other lists. Many connections that send nothing therefore cannot end a
+// running request, and many slow requests cannot end a connection that has just been opened.
 func (l *connectionLimit) leastUseful() net.Conn {
 	from := &l.active
 	switch {

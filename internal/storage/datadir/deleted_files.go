@@ -59,7 +59,8 @@ func (d *Dir) isDeleted(name string) bool {
 var errJournalDeleted = errors.New("after a crash this broker would not start without its journal; " +
 	"restart it in order (SIGTERM), which creates a new one, and restart only one broker at a time")
 
-// lockAgain locks a new lock file, so that no second process opens the directory.
+// lockAgain creates and locks a new lock file after the old one was deleted. The lock on a deleted file would not keep a
+// second process from opening the directory.
 func (d *Dir) lockAgain() error {
 	lock, err := d.o.Env.FS.Lock(path.Join(d.o.Dir, lockName))
 	if err != nil {

@@ -55,6 +55,16 @@ type seating struct {
 // never in a full one.
 func (s seating) isFull(rack string) bool { return rack != "" && s.byRack[rack] >= max(1, s.size/2) }
 
+// mostInOneRack returns the highest number of votes that one rack has.
+func (s seating) mostInOneRack() (most int) {
+	for rack, votes := range s.byRack {
+		if rack != "" {
+			most = max(most, votes)
+		}
+	}
+	return most
+}
+
 // before sorts candidates: by rank; then those in racks that are not full; then who has a vote keeps it; newcomers come
 // from racks in which nobody votes yet.
 //
@@ -77,8 +87,10 @@ func (c Candidate) before(d Candidate, seats seating) int {
 // ChooseVoters says who votes on metadata, in the order of ids: three where there are so
 // many, or five where so many are only controllers. Where have is more, as many as that, as
 // long as they are not gone. It is always an odd number, because one more survives no more
-// deaths; 0 only without candidates. No rack gets a majority of the votes if candidates of the same rank can prevent that,
-// even if five voters must become three.
+// deaths; 0 only without candidates.
+//
+// The votes are spread over the racks as far as candidates of the same rank allow. If one rack still has most of five votes,
+// three voters in different racks replace them. Five dedicated controllers always keep their votes.
 func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	controllers, usable, most := 0, 0, votersTarget
 	for _, c := range all {
@@ -98,9 +110,10 @@ func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	}
 	least := max(1, odd(min(most, usable)))
 	size := max(least, min(odd(have), max(votersTarget, odd(usable))))
-	chosen := bestCandidates(all, size)
-	if least == votersTarget && oneRackHasMajority(chosen) {
-		if three := bestCandidates(all, least); areLiveInDifferentRacks(three) {
+	chosen, seats := bestCandidates(all, size)
+	if least == votersTarget && seats.mostInOneRack() > len(chosen)/2 {
+		three, seats := bestCandidates(all, least)
+		if seats.mostInOneRack() == 1 && !slices.ContainsFunc(three, Candidate.isInDoubt) {
 			chosen = three
 		}
 	}
@@ -111,9 +124,9 @@ func ChooseVoters(all []Candidate, have int) (voters []Voter) {
 	return voters
 }
 
-// bestCandidates returns the best `size` candidates, or all if there are fewer.
-func bestCandidates(all []Candidate, size int) (chosen []Candidate) {
-	all, seats := slices.Clone(all), seating{size: size, byRack: map[string]int{}}
+// bestCandidates returns the best `size` candidates, or all if there are fewer, and their votes by rack.
+func bestCandidates(all []Candidate, size int) (chosen []Candidate, seats seating) {
+	all, seats = slices.Clone(all), seating{size: size, byRack: map[string]int{}}
 	for i := range all {
 		if size == 1 && all[i].Role == kafka.RoleController {
 			all[i].Role = kafka.RoleBroker // who has the data had better have the only vote: one disk to lose, not two
@@ -125,28 +138,11 @@ func bestCandidates(all []Candidate, size int) (chosen []Candidate) {
 		chosen = append(chosen, best)
 		seats.byRack[best.Rack]++
 	}
-	return chosen
+	return chosen, seats
 }
 
-func countInRack(voters []Candidate, rack string) (n int) {
-	for _, v := range voters {
-		if v.Rack == rack {
-			n++
-		}
-	}
-	return n
-}
-
-func oneRackHasMajority(voters []Candidate) bool {
-	return slices.ContainsFunc(voters, func(v Candidate) bool { return v.Rack != "" && countInRack(voters, v.Rack) > len(voters)/2 })
-}
-
-// areLiveInDifferentRacks needs each rack to be known, because a founder that has not registered yet has none.
-func areLiveInDifferentRacks(voters []Candidate) bool {
-	return !slices.ContainsFunc(voters, func(v Candidate) bool {
-		return v.Away || v.Gone || v.Rack == "" || countInRack(voters, v.Rack) > 1
-	})
-}
+// isInDoubt reports whether the candidate is not live, or its rack is unknown, as that of a founder that has not registered yet.
+func (c Candidate) isInDoubt() bool { return c.Away || c.Gone || c.Rack == "" }
 
 // odd is n, or one less.
 func odd(n int) int { return n - 1 + n%2 }
