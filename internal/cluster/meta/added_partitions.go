@@ -25,7 +25,7 @@ func (r *AddedPartitions) body(dst []byte) []byte {
 	return bin.AppendUvarint(bin.AppendUUID(dst, r.ID), uint32(r.First))
 }
 
-func decodeAddedPartitions(r *bin.Reader) *AddedPartitions {
+func decodeAddedPartitions(_ uint8, r *bin.Reader) *AddedPartitions {
 	return &AddedPartitions{ID: kafka.TopicID(r.UUID()), First: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 }
 

@@ -71,160 +71,7 @@ func (a *applier) apply(r Record) error {
 	if level := a.next.cluster.FeatureLevel; level < levelOf(r) {
 		return fmt.Errorf("at feature level %d: %w", level, errLevel)
 	}
-	switch r := r.(type) {
-	case *Cluster:
-		return a.applyCluster(r)
-	case *FeatureLevelRecord:
-		return a.applyLevel(r.Level)
-	case *Broker:
-		return a.applyBroker(r)
-	case *TopicRecord:
-		return a.applyTopic(r)
-	case *PartitionRecord:
-		return a.applyPartition(r)
-	case *PartitionChange:
-		return a.applyPartitionChange(r)
-	case *RemoveTopic:
-		return a.applyRemoveTopic(r)
-	case *Config:
-		return a.applyConfig(r)
-	case *ProducerIDs:
-		return a.applyProducerIDs(r)
-	case *RemoveBroker:
-		return a.applyRemoveBroker(r)
-	case *LeaderEpochs:
-		return a.applyLeaderEpochs(r)
-	case *ACL:
-		return a.applyACL(r)
-	case *RemoveACL:
-		return a.applyRemoveACL(r)
-	case *Credential:
-		return a.applyCredential(r)
-	case *RemoveCredential:
-		return a.applyRemoveCredential(r)
-	case *StatedDefaults:
-		return a.applyStated(r)
-	case *StoredDefaults:
-		return a.applyStored(r)
-	case *Quota:
-		return a.applyQuota(r)
-	case *Incident:
-		return a.applyIncident(r)
-	case *Acceptance:
-		return a.applyAcceptance(r)
-	case *Departure:
-		return a.applyDeparture(r)
-	case *Balancing:
-		a.next.balancing = r.On
-		return nil
-	case *BalanceSpending:
-		a.next.balanceSpent = r.Hours
-		return nil
-	case *Demotion:
-		return a.applyDemotion(r)
-	case *BrokenPeerLinks:
-		return a.applyBrokenLinks(r)
-	case *AddedPartitions:
-		return a.applyAddedPartitions(r)
-	case *RemovedSettings:
-		return a.applyRemovedSettings(r)
-	case *TopicLifecycle:
-		return a.applyTopicLifecycle(r)
-	}
-	return a.applyCopying(r)
-}
-
-// applyCopying takes the records of mirrors and backups.
-func (a *applier) applyCopying(r Record) error {
-	switch r := r.(type) {
-	case *Link:
-		return a.applyLink(r)
-	case *RemoveLink:
-		return a.applyRemoveLink(r)
-	case *Mirror:
-		return a.applyMirror(r)
-	case *Omission:
-		return a.applyOmission(r)
-	case *LossRanges:
-		return a.applyLossRanges(r)
-	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *DamagedObject, *RemoveDamage:
-		return a.applyBackup(r)
-	case *Tier:
-		return a.applyTier(r)
-	case *Restore:
-		return a.applyRestore(r)
-	}
-	return fmt.Errorf("record of type %T: %w", r, errUnknown)
-}
-
-// levelOf is the lowest feature level that allows the kind and the version of a record.
-func levelOf(r Record) FeatureLevel {
-	if x, is := r.(*PartitionRecord); is && x.Move == ReassignContinuous {
-		return LevelLoad
-	}
-	if x, is := r.(*PartitionChange); is && x.Move == ReassignContinuous {
-		return LevelLoad
-	}
-	if x, is := r.(*Incident); is && x.Cause == TailSetAside {
-		return LevelKeepsKnown
-	}
-	if x, is := r.(*Demotion); is && x.Rank == DemotedAsCutOff {
-		return LevelReach
-	}
-	if x, is := r.(*Incident); is && x.Cause == SchemaErased {
-		return LevelSchemas
-	}
-	if x, is := r.(*Incident); is && x.Cause == EvictedRecordsLost {
-		return LevelTiering
-	}
-	if x, is := r.(*Incident); is && x.Cause >= MirrorSkipped {
-		return LevelCutover
-	}
-	switch kind, version := r.Kind(), r.version(); {
-	case (kind == KindLink || kind == KindDeparture) && version > 1:
-		return LevelFailover
-	case kind >= KindRemovedSettings:
-		return LevelRemovedSettings
-	case kind >= KindBalanceSpending:
-		return LevelLoad
-	case kind >= KindTier, kind == KindManifest && version > 2, kind == KindRestore && version > 2, kind == KindFlaw && version > 1:
-		return LevelTiering
-	case kind == KindArchive && version > 1:
-		return LevelTiering
-	case kind >= KindAddedPartitions:
-		return LevelGuards
-	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:
-		return LevelPauses
-	case kind >= KindLossRanges, kind == KindMirror && version > 1:
-		return LevelCutover
-	case kind >= KindWalk, kind >= KindArchive && version > 1:
-		return LevelSound
-	case kind >= KindBrokenLinks:
-		return LevelReach
-	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
-		return LevelKeepsKnown
-	case kind >= KindArchive:
-		return LevelArchive
-	case kind >= KindLink:
-		return LevelMirrors
-	case kind >= KindDemotion:
-		return LevelDemotion
-	case kind >= KindTopicFate, kind == KindTopic && version > 2:
-		return LevelUndelete
-	case kind >= KindDeparture, kind != KindBroker && version > 3:
-		return LevelMoves
-	case kind > KindQuota:
-		return LevelDeletion
-	case kind == KindQuota:
-		return LevelQuotas
-	case kind >= KindAccessRule:
-		return LevelSecurity
-	case kind == KindLeaderEpochs, kind == KindTopic && version > 1, kind != KindBroker && version > 2:
-		return LevelRemade
-	case kind == KindRemoveBroker, version > 1:
-		return LevelReplication
-	}
-	return 0
+	return kinds[r.Kind()].apply(a, r)
 }
 
 func (a *applier) applyCluster(r *Cluster) error {
@@ -237,6 +84,8 @@ func (a *applier) applyCluster(r *Cluster) error {
 	a.next.cluster.ID = r.ID
 	return a.applyLevel(r.FeatureLevel)
 }
+
+func (a *applier) applyFeatureLevel(r *FeatureLevelRecord) error { return a.applyLevel(r.Level) }
 
 func (a *applier) applyLevel(level FeatureLevel) error {
 	if level > FeatureLevelMax {
@@ -253,9 +102,6 @@ func (a *applier) applyLevel(level FeatureLevel) error {
 func (a *applier) applyBroker(r *Broker) error {
 	if r.ID < 0 {
 		return fmt.Errorf("broker id %d: %w", r.ID, errValue)
-	}
-	if level := a.next.cluster.FeatureLevel; len(r.Former) > 0 && level < LevelDeletion {
-		return fmt.Errorf("at feature level %d: %w", level, errLevel)
 	}
 	b := *r
 	if b.Epoch == EpochOfEntry {

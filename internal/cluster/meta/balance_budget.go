@@ -41,7 +41,7 @@ func (s *BalanceSpending) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeBalanceSpending(r *bin.Reader) *BalanceSpending {
+func decodeBalanceSpending(_ uint8, r *bin.Reader) *BalanceSpending {
 	s := &BalanceSpending{}
 	for range count(r, spentHoursMax, 2) {
 		s.Hours = append(s.Hours, SpentHour{Hour: natural(r), Bytes: natural(r)})
@@ -86,3 +86,8 @@ func hourOf(at kafka.Timestamp) int64 { return max(int64(at), 0) / time.Hour.Mil
 
 // addCapped adds two numbers that are not negative, without overflow.
 func addCapped(a, b int64) int64 { return a + min(b, math.MaxInt64-a) }
+
+func (a *applier) applyBalanceSpending(r *BalanceSpending) error {
+	a.next.balanceSpent = r.Hours
+	return nil
+}

@@ -32,7 +32,7 @@ func (b *BrokenPeerLinks) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeBrokenLinks(r *bin.Reader) *BrokenPeerLinks {
+func decodeBrokenLinks(_ uint8, r *bin.Reader) *BrokenPeerLinks {
 	b, n := &BrokenPeerLinks{}, count(r, BrokenPeerLinksMax, 2)
 	if !r.Charge(n, 8) {
 		return b

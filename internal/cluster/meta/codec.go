@@ -29,20 +29,6 @@ import (
 
 const frameHead = 3 // kind and version
 
-// versions holds the newest known version of each kind.
-var versions = map[Kind]uint8{
-	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 3, KindPartition: 6,
-	KindPartitionChange: 6, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
-	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
-	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
-
-	KindIncident: 1, KindAcceptance: 1, KindDeparture: 2, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
-	KindLink: 2, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
-	KindArchive: 2, KindManifest: 3, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 3,
-	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 2, KindRemoveFlaw: 1, KindAddedPartitions: 1,
-	KindTier: 1, KindBalanceSpending: 1, KindRemovedSettings: 1,
-}
-
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
 // more has seen damage.
 const (
@@ -108,16 +94,16 @@ func decodeFrame(r *bin.Reader) (Record, error) {
 	if !r.OK() {
 		return nil, &CorruptionError{Position: at, Cause: r.Err()}
 	}
-	known, ok := versions[kind]
+	spec, ok := kinds[kind]
 	switch {
 	case !ok:
 		return nil, &VersionError{What: "record kind", Version: int(kind)}
-	case version > known:
-		return nil, &VersionError{What: kind.String() + " record", Version: int(version), Known: int(known)}
+	case int(version) > len(spec.levels):
+		return nil, &VersionError{What: kind.String() + " record", Version: int(version), Known: len(spec.levels)}
 	case version == 0:
 		return nil, &CorruptionError{Position: at, Cause: fmt.Errorf("%s record of version 0: %w", kind, errValue)}
 	}
-	rec := decodeBody(kind, version, r)
+	rec := spec.decode(version, r)
 	if r.OK() && r.Left() != left {
 		r.Fail(errFrame)
 	}
@@ -125,86 +111,6 @@ func decodeFrame(r *bin.Reader) (Record, error) {
 		return nil, &CorruptionError{Position: at, Cause: fmt.Errorf("%s record: %w", kind, r.Err())}
 	}
 	return rec, nil
-}
-
-func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
-	switch kind {
-	case KindCluster:
-		return &Cluster{ID: kafka.ClusterID(r.UUID()), FeatureLevel: FeatureLevel(r.Uint16())}
-	case KindFeatureLevel:
-		return &FeatureLevelRecord{Level: FeatureLevel(r.Uint16())}
-	case KindBroker:
-		return decodeBroker(version, r)
-	case KindTopic:
-		return decodeTopic(version, r)
-	case KindPartition:
-		return decodePartition(version, r)
-	case KindPartitionChange:
-		return decodePartitionChange(version, r)
-	case KindRemoveTopic:
-		return &RemoveTopic{ID: kafka.TopicID(r.UUID())}
-	case KindConfig:
-		return decodeConfig(r)
-	case KindRemoveBroker:
-		return &RemoveBroker{ID: kafka.BrokerID(bounded(r, math.MaxInt32))}
-	case KindLeaderEpochs:
-		return &LeaderEpochs{Next: kafka.LeaderEpoch(bounded(r, math.MaxInt32))}
-	case KindAccessRule:
-		return &ACL{Rule: decodeRule(r)}
-	case KindRemoveAccessRule:
-		return &RemoveACL{Rule: decodeRule(r)}
-	case KindCredential:
-		return decodeCredential(r)
-	case KindRemoveCredential:
-		return &RemoveCredential{User: text(r, textMax), Mechanism: mechanism(r)}
-	case KindStatedDefaults:
-		return &StatedDefaults{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Values: decodeValues(r)}
-	case KindStoredDefaults:
-		return &StoredDefaults{Values: decodeValues(r)}
-	case KindQuota:
-		return decodeQuota(r)
-	case KindIncident:
-		return decodeIncident(r)
-	case KindAcceptance:
-		return decodeAcceptance(r)
-	case KindDeparture:
-		return decodeDeparture(version, r)
-	case KindBalancing:
-		return &Balancing{On: flag(r)}
-	case KindBalanceSpending:
-		return decodeBalanceSpending(r)
-	case KindBrokenLinks:
-		return decodeBrokenLinks(r)
-	case KindDemotion:
-		return decodeDemotion(r)
-	case KindTopicFate:
-		return decodeTopicLifecycle(r)
-	case KindRemovedSettings:
-		return decodeRemovedSettings(r)
-	case KindAddedPartitions:
-		return decodeAddedPartitions(r)
-	case KindProducerIDs:
-		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
-	}
-	return decodeCopying(kind, version, r)
-}
-
-// decodeCopying decodes the records of mirrors and backups.
-func decodeCopying(kind Kind, version uint8, r *bin.Reader) Record {
-	switch kind {
-	case KindLink:
-		return decodeLink(version, r)
-	case KindRemoveLink:
-		return &RemoveLink{Name: text(r, textMax)}
-	case KindMirror:
-		return decodeMirror(version, r)
-	case KindOmission:
-		return decodeOmission(r)
-	case KindLossRanges:
-		return decodeLossRanges(r)
-	default: // decodeFrame has refused unknown kinds.
-		return decodeBackup(kind, version, r)
-	}
 }
 
 func (*Cluster) version() uint8            { return 1 }
@@ -241,7 +147,15 @@ func (c *Cluster) body(dst []byte) []byte {
 	return bin.AppendUint16(bin.AppendUUID(dst, c.ID), uint16(c.FeatureLevel))
 }
 
+func decodeCluster(_ uint8, r *bin.Reader) *Cluster {
+	return &Cluster{ID: kafka.ClusterID(r.UUID()), FeatureLevel: FeatureLevel(r.Uint16())}
+}
+
 func (f *FeatureLevelRecord) body(dst []byte) []byte { return bin.AppendUint16(dst, uint16(f.Level)) }
+
+func decodeFeatureLevel(_ uint8, r *bin.Reader) *FeatureLevelRecord {
+	return &FeatureLevelRecord{Level: FeatureLevel(r.Uint16())}
+}
 
 func (b *Broker) body(dst []byte) []byte {
 	dst = bin.AppendVarint(dst, int32(b.ID))
@@ -297,6 +211,10 @@ func decodeBroker(version uint8, r *bin.Reader) *Broker {
 
 func (b *RemoveBroker) body(dst []byte) []byte { return bin.AppendUvarint(dst, uint32(b.ID)) }
 
+func decodeRemoveBroker(_ uint8, r *bin.Reader) *RemoveBroker {
+	return &RemoveBroker{ID: kafka.BrokerID(bounded(r, math.MaxInt32))}
+}
+
 func (t *TopicRecord) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendUUID(dst, t.ID), t.Name, true)
 	if t.version() >= 2 {
@@ -321,7 +239,15 @@ func decodeTopic(version uint8, r *bin.Reader) *TopicRecord {
 
 func (l *LeaderEpochs) body(dst []byte) []byte { return bin.AppendUvarint(dst, uint32(l.Next)) }
 
+func decodeLeaderEpochs(_ uint8, r *bin.Reader) *LeaderEpochs {
+	return &LeaderEpochs{Next: kafka.LeaderEpoch(bounded(r, math.MaxInt32))}
+}
+
 func (t *RemoveTopic) body(dst []byte) []byte { return bin.AppendUUID(dst, t.ID) }
+
+func decodeRemoveTopic(_ uint8, r *bin.Reader) *RemoveTopic {
+	return &RemoveTopic{ID: kafka.TopicID(r.UUID())}
+}
 
 func (c *Config) body(dst []byte) []byte {
 	dst = bin.AppendInt8(dst, int8(c.Resource.Type))
@@ -330,7 +256,7 @@ func (c *Config) body(dst []byte) []byte {
 	return bin.AppendNullableString(dst, c.Value, true)
 }
 
-func decodeConfig(r *bin.Reader) *Config {
+func decodeConfig(_ uint8, r *bin.Reader) *Config {
 	c := &Config{Resource: Resource{Type: ResourceType(r.Int8()), Name: text(r, textMax)}, Key: text(r, textMax)}
 	if t := c.Resource.Type; r.OK() && t != ResourceTopic && t != ResourceBroker && t != ResourceGroup {
 		r.Fail(fmt.Errorf("resource type %d: %w", t, errValue))
@@ -346,6 +272,10 @@ func (p *ProducerIDs) body(dst []byte) []byte {
 	dst = bin.AppendUvarlong(dst, uint64(p.Next))
 	dst = bin.AppendVarint(dst, int32(p.Broker))
 	return bin.AppendVarlong(dst, int64(p.Epoch))
+}
+
+func decodeProducerIDs(_ uint8, r *bin.Reader) *ProducerIDs {
+	return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 }
 
 // The rest of the file reads values and refuses those that no record may have. A

@@ -64,30 +64,6 @@ func (p *Point) version() uint8 {
 	return 1
 }
 
-func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
-	switch kind {
-	case KindArchive:
-		return decodeArchive(version, r)
-	case KindManifest:
-		return decodeManifest(version, r)
-	case KindPoint:
-		return decodePoint(version, r)
-	case KindTier:
-		return decodeTier(r)
-	case KindWalk:
-		return decodeWalk(r)
-	case KindFlaw:
-		return decodeDamagedObject(version, r)
-	case KindRemoveFlaw:
-		return &RemoveDamage{decodeDamageKey(r)}
-	case KindRemovePoint:
-		return &RemovePoint{Number: natural(r)}
-	case KindRetired:
-		return &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
-	}
-	return decodeRestore(version, r)
-}
-
 func timestamp(r *bin.Reader) kafka.Timestamp { return kafka.Timestamp(r.Varlong()) }
 
 // readEnum reads an enum value and fails the reader unless the value is between 1 and `last`.
@@ -191,7 +167,15 @@ func decodePoint(version uint8, r *bin.Reader) *Point {
 
 func (p *RemovePoint) body(dst []byte) []byte { return appendNaturals(dst, p.Number) }
 
+func decodeRemovePoint(_ uint8, r *bin.Reader) *RemovePoint {
+	return &RemovePoint{Number: natural(r)}
+}
+
 func (t *Retired) body(dst []byte) []byte { return appendNaturals(bin.AppendUUID(dst, t.ID), t.Since) }
+
+func decodeRetired(_ uint8, r *bin.Reader) *Retired {
+	return &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
+}
 
 func (x *Restore) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendString(appendNaturals(dst, x.Number), x.Store, true), x.Archive, true)

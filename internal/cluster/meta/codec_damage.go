@@ -46,7 +46,7 @@ func (w *Walk) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeWalk(r *bin.Reader) *Walk {
+func decodeWalk(_ uint8, r *bin.Reader) *Walk {
 	w := &Walk{Of: readEnum(r, Scrub), Stage: readEnum(r, ReadsChanges), Began: timestamp(r), Proven: timestamp(r), Ended: timestamp(r),
 		Point: decodePointID(r), Next: decodePartitionID(r), Bytes: natural(r), Total: natural(r)}
 	for range count(r, WalkCursorsMax, 18) {
@@ -97,3 +97,7 @@ func decodeDamagedObject(version uint8, r *bin.Reader) *DamagedObject {
 }
 
 func (f *RemoveDamage) body(dst []byte) []byte { return f.DamageKey.append(dst) }
+
+func decodeRemoveDamage(_ uint8, r *bin.Reader) *RemoveDamage {
+	return &RemoveDamage{decodeDamageKey(r)}
+}

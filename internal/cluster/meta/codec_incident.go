@@ -37,7 +37,7 @@ func (x *Incident) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeIncident(r *bin.Reader) *Incident {
+func decodeIncident(_ uint8, r *bin.Reader) *Incident {
 	x := &Incident{Number: natural(r), Cause: Cause(r.Int8()), Attribution: decodeAttribution(r, reasonMax)}
 	if _, known := causeNames[x.Cause]; r.OK() && !known {
 		r.Fail(fmt.Errorf("cause %d: %w", x.Cause, errValue))
@@ -65,7 +65,7 @@ func (c *Acceptance) body(dst []byte) []byte {
 	return c.append(bin.AppendUvarlong(dst, uint64(c.Number)))
 }
 
-func decodeAcceptance(r *bin.Reader) *Acceptance {
+func decodeAcceptance(_ uint8, r *bin.Reader) *Acceptance {
 	return &Acceptance{Number: natural(r), Attribution: decodeAttribution(r, AcceptReasonMax)}
 }
 

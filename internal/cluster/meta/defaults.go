@@ -3,6 +3,7 @@ package meta
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -52,7 +53,15 @@ func (s *StatedDefaults) body(dst []byte) []byte {
 	return appendValues(bin.AppendUvarint(dst, uint32(s.Broker)), s.Values)
 }
 
+func decodeStatedDefaults(_ uint8, r *bin.Reader) *StatedDefaults {
+	return &StatedDefaults{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Values: decodeValues(r)}
+}
+
 func (s *StoredDefaults) body(dst []byte) []byte { return appendValues(dst, s.Values) }
+
+func decodeStoredDefaults(_ uint8, r *bin.Reader) *StoredDefaults {
+	return &StoredDefaults{Values: decodeValues(r)}
+}
 
 func appendValues(dst []byte, values map[string]string) []byte {
 	dst = bin.AppendUvarint(dst, uint32(len(values)))

@@ -98,7 +98,7 @@ func (t *TopicLifecycle) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeTopicLifecycle(r *bin.Reader) *TopicLifecycle {
+func decodeTopicLifecycle(_ uint8, r *bin.Reader) *TopicLifecycle {
 	t := &TopicLifecycle{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
 	t.HeldUntil, t.Restored = kafka.Timestamp(r.Varlong()), flag(r)
 	if flag(r) {

@@ -78,7 +78,7 @@ func (d *Demotion) body(dst []byte) []byte {
 	return appendBrokers(dst, d.Departing)
 }
 
-func decodeDemotion(r *bin.Reader) *Demotion {
+func decodeDemotion(_ uint8, r *bin.Reader) *Demotion {
 	d := &Demotion{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Rank: Rank(bounded(r, uint32(DemotedAsCutOff))),
 		Since: kafka.Timestamp(r.Int64())}
 	for _, t := range []*time.Duration{&d.Probation, &d.Delays.Disk, &d.Delays.Link, &d.Delays.Others} {

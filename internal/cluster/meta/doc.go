@@ -25,7 +25,8 @@
 //
 // # File map
 //
-//	record.go           the records
+//	record.go           the records, and the feature levels
+//	kinds.go            the table of record kinds: name, decoder, and the feature level of each version
 //	resource.go         what settings belong to
 //	codec.go            frames, lists of records, most bodies
 //	codec_partition.go  bodies of partitions and their changes

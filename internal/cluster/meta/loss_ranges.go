@@ -289,7 +289,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeLossRanges(r *bin.Reader) *LossRanges {
+func decodeLossRanges(_ uint8, r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r),
 		Sentinel: SentinelRecord{kafka.Offset(natural(r)), uint64(r.Varlong())}, UnverifiedBelow: kafka.Offset(natural(r)),

@@ -246,6 +246,10 @@ func decodeLink(version uint8, r *bin.Reader) *Link {
 
 func (l *RemoveLink) body(dst []byte) []byte { return bin.AppendString(dst, l.Name, true) }
 
+func decodeRemoveLink(_ uint8, r *bin.Reader) *RemoveLink {
+	return &RemoveLink{Name: text(r, textMax)}
+}
+
 func (m *Mirror) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendUUID(dst, m.ID), m.Link, true)
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, m.SourceID), uint32(m.Phase))

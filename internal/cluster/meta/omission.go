@@ -106,7 +106,7 @@ func (o *Omission) body(dst []byte) []byte {
 	return bin.AppendVarlong(bin.AppendVarlong(dst, int64(o.Since)), int64(o.Noted))
 }
 
-func decodeOmission(r *bin.Reader) *Omission {
+func decodeOmission(_ uint8, r *bin.Reader) *Omission {
 	return &Omission{Link: text(r, textMax),
 		Subject: Subject{Topic: text(r, textMax), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32)) - 1, Group: text(r, textMax)},
 		Cause:   text(r, textMax), Text: text(r, textMax), Gone: flag(r), Since: kafka.Timestamp(r.Varlong()),

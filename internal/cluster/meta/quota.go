@@ -29,7 +29,7 @@ func (q *Quota) body(dst []byte) []byte {
 	return bin.AppendFloat64(append(dst, byte(q.Limits)), q.Value)
 }
 
-func decodeQuota(r *bin.Reader) *Quota {
+func decodeQuota(_ uint8, r *bin.Reader) *Quota {
 	q := &Quota{}
 	for _, kind := range quota.Types() {
 		*q.Of.Part(kind) = quota.Name{Scope: quota.Scope(r.Int8()), Text: text(r, textMax)}

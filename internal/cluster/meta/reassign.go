@@ -88,6 +88,10 @@ func (d *Departure) body(dst []byte) []byte {
 
 func (b *Balancing) body(dst []byte) []byte { return bin.AppendBool(dst, b.On) }
 
+func decodeBalancing(_ uint8, r *bin.Reader) *Balancing {
+	return &Balancing{On: flag(r)}
+}
+
 func decodeDeparture(version uint8, r *bin.Reader) *Departure {
 	return &Departure{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Stage: Stage(bounded(r, uint32(Leaving))),
 		Retired: decodeDirectories(r), Retains: version > 1}
@@ -116,6 +120,11 @@ func (i *Image) Departures() iter.Seq[*Departure] { return ordered.Values(i.depa
 
 // IsBalancing reports whether a rebalancing of replicas was requested and has not ended.
 func (i *Image) IsBalancing() bool { return i.balancing }
+
+func (a *applier) applyBalancing(r *Balancing) error {
+	a.next.balancing = r.On
+	return nil
+}
 
 func (a *applier) applyDeparture(r *Departure) error {
 	switch {

@@ -40,7 +40,7 @@ func (r *RemovedSettings) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeRemovedSettings(r *bin.Reader) *RemovedSettings {
+func decodeRemovedSettings(_ uint8, r *bin.Reader) *RemovedSettings {
 	removed, last := &RemovedSettings{ID: kafka.TopicID(r.UUID())}, ""
 	for range count(r, removedSettingsMax, 3) {
 		s := RemovedSetting{Key: text(r, textMax), Value: text(r, valueMax), Until: kafka.Timestamp(r.Varlong())}

@@ -77,6 +77,14 @@ func (*RemoveCredential) version() uint8 { return 1 }
 func (r *ACL) body(dst []byte) []byte       { return appendRule(dst, r.Rule) }
 func (r *RemoveACL) body(dst []byte) []byte { return appendRule(dst, r.Rule) }
 
+func decodeACL(_ uint8, r *bin.Reader) *ACL {
+	return &ACL{Rule: decodeRule(r)}
+}
+
+func decodeRemoveACL(_ uint8, r *bin.Reader) *RemoveACL {
+	return &RemoveACL{Rule: decodeRule(r)}
+}
+
 func appendRule(dst []byte, r access.Rule) []byte {
 	dst = append(dst, byte(r.Resource), byte(r.Pattern), byte(r.Operation), byte(r.Permission))
 	dst = bin.AppendString(dst, r.Name, true)
@@ -106,7 +114,7 @@ func (c *Credential) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeCredential(r *bin.Reader) *Credential {
+func decodeCredential(_ uint8, r *bin.Reader) *Credential {
 	c := &Credential{User: text(r, textMax), Mechanism: mechanism(r), Iterations: int(bounded(r, 1<<30))}
 	for _, b := range []*[]byte{&c.Salt, &c.StoredKey, &c.ServerKey} {
 		*b = bytes.Clone(r.Bytes(true))
@@ -119,6 +127,10 @@ func decodeCredential(r *bin.Reader) *Credential {
 
 func (c *RemoveCredential) body(dst []byte) []byte {
 	return append(bin.AppendString(dst, c.User, true), byte(c.Mechanism))
+}
+
+func decodeRemoveCredential(_ uint8, r *bin.Reader) *RemoveCredential {
+	return &RemoveCredential{User: text(r, textMax), Mechanism: mechanism(r)}
 }
 
 func mechanism(r *bin.Reader) Mechanism {

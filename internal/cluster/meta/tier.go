@@ -94,7 +94,7 @@ func (t *Tier) body(dst []byte) []byte {
 	return bin.AppendVarlong(appendNaturals(dst, int64(a.Start), a.Bytes, a.Break, int64(a.Kept)), int64(a.OldestAge))
 }
 
-func decodeTier(r *bin.Reader) *Tier {
+func decodeTier(_ uint8, r *bin.Reader) *Tier {
 	t := &Tier{ID: decodePartitionID(r), Start: kafka.Offset(natural(r)), Evictable: kafka.Offset(natural(r)),
 		Rewritten: natural(r), Unread: flag(r), UnreadFrom: kafka.Offset(natural(r)), Ended: flag(r), Recovered: flag(r)}
 	isAttached := flag(r)
