@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
@@ -50,7 +49,7 @@ func (c *consumer) poll() {
 	}
 	c.epoch = epoch
 	at := c.at
-	q := partition.ReadRequest{From: at, CurrentEpoch: epoch, FromFollower: follower, Committed: c.committed}
+	q := partition.ConsumerRead{ReadRequest: pollAt(at, epoch), FromFollower: follower, Committed: c.committed}
 	ask(w, rpc[consumed]{to: to, limit: pollLimit,
 		handle: func(reply func(consumed)) { to.consume(c.id, q, reply) },
 		done: func(a consumed, ok bool) {
@@ -69,21 +68,28 @@ func (c *consumer) poll() {
 		}})
 }
 
+// pollAt is the request for the next records from an offset on.
+func pollAt(from kafka.Offset, epoch kafka.LeaderEpoch) partition.ReadRequest {
+	return partition.ReadRequest{From: from, MaxBytes: pollBytes, MinOne: true, CurrentEpoch: epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+}
+
 // consume answers a consumer.
-func (n *node) consume(id kafka.TopicIDPartition, q partition.ReadRequest, reply func(consumed)) {
+func (n *node) consume(id kafka.TopicIDPartition, q partition.ConsumerRead, reply func(consumed)) {
 	r := n.replicas[id]
 	if r == nil {
 		reply(consumed{code: kafka.ErrNotLeaderOrFollower})
 		return
 	}
-	q.MaxBytes, q.MinOne, q.LastFetchedEpoch, q.Replica = cmp.Or(q.MaxBytes, pollBytes), true, kafka.NoLeaderEpoch, kafka.NoBroker
-	var x partition.ReadResult
 	if q.Committed && n.w.plant.stableEarly {
-		x = txnLeader{n}.readBeyond(r, q)
-	} else {
-		x = r.p.Read(q)
+		reply(consumedOf(txnLeader{n}.readBeyond(r, q)))
+		return
 	}
-	a := consumed{code: x.Code, offsets: x.Offsets, aborted: x.Aborted, told: x.Told}
+	reply(consumedOf(r.p.ReadForConsumer(q).ReadResult))
+}
+
+// consumedOf turns a result into an answer, and releases its range.
+func consumedOf(x partition.ReadResult) consumed {
+	a := consumed{code: x.Code, offsets: x.Offsets, aborted: x.Aborted}
 	if x.Range.Source != nil {
 		b, err := bytesOf(x.Range)
 		if err != nil {
@@ -91,5 +97,5 @@ func (n *node) consume(id kafka.TopicIDPartition, q partition.ReadRequest, reply
 		}
 		a.records = b
 	}
-	reply(a)
+	return a
 }

@@ -133,7 +133,7 @@ func (m *member) read(index int) {
 		m.read(index + 1)
 		return
 	}
-	q := partition.ReadRequest{From: c.position, CurrentEpoch: epoch}
+	q := partition.ConsumerRead{ReadRequest: pollAt(c.position, epoch)}
 	ask(w, rpc[consumed]{to: to, limit: requestLimit, handle: func(reply func(consumed)) { to.consume(id, q, reply) },
 		done: func(a consumed, _ bool) {
 			c.position = w.check.read(id, to, q.From, a.records)

@@ -29,11 +29,11 @@ type faultyReplica struct {
 	began compaction.PeerState
 }
 
-// Read implements archivestore.Replica.
-func (b faultyReplica) Read(r partition.ReadRequest) partition.ReadResult {
+// ReadForBackup implements archivestore.Replica.
+func (b faultyReplica) ReadForBackup(r partition.CopyRead) partition.CopyResult {
 	isOpen := b.passStable && r.From >= b.p.Offsets().LastStable
 	r.Committed = r.Committed && !isOpen
-	result := b.p.Read(r)
+	result := b.p.ReadForBackup(r)
 	switch {
 	case !b.duringUpload:
 		result.Told = b.falsify(result.Told)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 
 	"holdfast/internal/protocol/kafka"
@@ -46,9 +47,10 @@ func (r *replica) repair() {
 func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compaction.PeerState)) {
 	r := m.r
 	r.mending = true
-	q := partition.ReadRequest{From: at, MaxBytes: size, CurrentEpoch: kafka.NoLeaderEpoch, FromFollower: true, Mends: true}
+	q := partition.CopyRead{ReadRequest: pollAt(at, kafka.NoLeaderEpoch), FromFollower: true}
+	q.MaxBytes = cmp.Or(size, pollBytes)
 	ask(r.n.w, rpc[consumed]{from: r.n, to: m.from, limit: fetchLimit,
-		handle: func(reply func(consumed)) { m.from.consume(r.id, q, reply) },
+		handle: func(reply func(consumed)) { reply(m.answer(q)) },
 		done: func(a consumed, _ bool) {
 			r.mending = false
 			if r.n.replicas[r.id] != r {
@@ -56,6 +58,18 @@ func (m repairAttempt) copy(at kafka.Offset, size int, take func([]byte, compact
 			}
 			take(a.records, a.told)
 		}})
+}
+
+// answer runs on the other replica's broker.
+func (m repairAttempt) answer(q partition.CopyRead) consumed {
+	donor := m.from.replicas[m.r.id]
+	if donor == nil {
+		return consumed{code: kafka.ErrNotLeaderOrFollower}
+	}
+	x, _ := donor.p.ReadForRepair(q)
+	a := consumedOf(x.ReadResult)
+	a.told = x.Told
+	return a
 }
 
 func (m repairAttempt) fill(batches []byte, donor compaction.PeerState) {

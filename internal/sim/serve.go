@@ -165,7 +165,8 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 	out = wire.NewFetchResponse()
 	out.SessionID = f.id
 	for _, p := range f.session.BeginScan(f.mail.Drain(nil)) {
-		w, x := p.Want, partition.ReadResult{Code: kafka.ErrNotLeaderOrFollower}
+		w, x := p.Want, partition.FollowerResult{}
+		x.Code = kafka.ErrNotLeaderOrFollower
 		if r := f.n.replicas[w.Key.ID]; r != nil {
 			f.hear(p, r.p)
 			x = f.readOne(p, r.p)
@@ -203,20 +204,20 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 	return out, seen, found
 }
 
-func (f *serving) readOne(at *session.Partition, p *partition.Partition) partition.ReadResult {
+func (f *serving) readOne(at *session.Partition, p *partition.Partition) partition.FollowerResult {
 	w := at.Want
-	q := partition.ReadRequest{From: w.From, MaxBytes: w.MaxBytes, MinOne: true, CurrentEpoch: w.CurrentEpoch,
-		LastFetchedEpoch: w.LastFetchedEpoch, Replica: f.from, ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch),
-		LogStart: w.LogStart, Again: at.AsksAgain()}
+	q := partition.FollowerRead{ReadRequest: partition.ReadRequest{From: w.From, MaxBytes: w.MaxBytes, MinOne: true,
+		CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch}, Replica: f.from,
+		ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch), LogStart: w.LogStart, Again: at.AsksAgain()}
 	h, hears := at.Source.(*hearing)
 	if !hears {
-		return p.Read(q)
+		return p.ReadForFollower(q)
 	}
 	if f.q.TakesPushes && at.IsSettled() && f.refused[w.Key.ID] == kafka.ErrNone {
 		q.Push = partition.PushOffer{To: f.n.pusherOf(f.from), Compacted: f.q.TakesCompactedPushes,
 			ReapableOnAll: at.LastAnswer().Everywhere, CleanTarget: at.LastAnswer().Wanted}
 	}
-	x := p.Read(q)
+	x := p.ReadForFollower(q)
 	h.pushed = x.Pushed
 	return x
 }

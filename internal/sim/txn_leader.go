@@ -167,9 +167,9 @@ func (l txnLeader) writeMarker(k wire.WriteMarkersRequestMarker, waiter *purgato
 
 // readBeyond is a read_committed fetch with a planted fault. It reads up to the first transaction that is open in
 // the local log, even if the markers of earlier transactions are not committed yet.
-func (l txnLeader) readBeyond(r *replica, q partition.ReadRequest) partition.ReadResult {
+func (l txnLeader) readBeyond(r *replica, q partition.ConsumerRead) partition.ReadResult {
 	q.Committed = false
-	x := r.p.Read(q)
+	x := r.p.ReadForConsumer(q).ReadResult
 	if x.Range.Source == nil {
 		return x
 	}

@@ -192,13 +192,12 @@ func oldestTimestamp(part *partition.Partition, from kafka.Offset) kafka.Timesta
 	o := part.Offsets()
 	from = max(from, o.LogStart, o.LocalStart)
 	for range 8 {
-		result := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Archives: true})
-		if result.Range.Length == 0 {
+		rng := part.ReadForMetrics(from)
+		if rng.Length == 0 {
 			break
 		}
-		result.Range.Length = record.HeaderSize
-		bytes, unread := result.AppendBatches(nil)
+		rng.Length = record.HeaderSize
+		bytes, unread := rng.AppendAndRelease(nil)
 		switch h, err := record.ParseHeader(bytes); {
 		case unread != nil || err != nil:
 			return kafka.NoTimestamp

@@ -72,8 +72,8 @@ type batch struct {
 // requests the repair of the corrupt data.
 func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
-		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
+		result := a.part.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: a.from, MaxBytes: a.bytes,
+			MinOne: true, CurrentEpoch: a.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, Committed: a.committed, Again: again})
 		got, rng := batches{found: sharepartition.ReadResult{Range: sharepartition.Range{First: a.from, End: a.from}}, buffer: buffer},
 			result.Range
 		got.firstAborted = kafka.NoOffset
@@ -81,7 +81,11 @@ func (a *readRequest) read(buffer []byte) (batches, kafka.ErrorCode) {
 			return got, result.Code
 		}
 		var err error
-		got.buffer, err = result.AppendBatches(buffer)
+		if rng.Source == nil {
+			got.buffer = append(got.buffer, result.Evicted...)
+		} else {
+			got.buffer, err = rng.AppendAndRelease(buffer)
+		}
 		if err == nil && got.parse(got.buffer[len(buffer):], rng) {
 			got.found.End = rng.End
 			got.findRecords(result.Aborted, a.inflatedMax())

@@ -51,7 +51,7 @@ func (w *watched) Put(ctx context.Context, name string, content []byte) error {
 
 type plainReplica struct{ *log.Log }
 
-func (r plainReplica) Read(q partition.ReadRequest) (result partition.ReadResult) {
+func (r plainReplica) ReadForBackup(q partition.CopyRead) (result partition.CopyResult) {
 	var err error
 	if result.Range, err = r.Log.Read(q.From, r.End(), q.MaxBytes, true); err != nil {
 		result.Code = kafka.ErrOffsetOutOfRange

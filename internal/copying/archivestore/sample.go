@@ -79,8 +79,8 @@ func batchAt(ctx context.Context, p *partition.Partition, offset kafka.Offset) (
 	if batch, err := p.ReadStore(ctx, offset, 1); batch != nil || err != nil {
 		return batch, err
 	}
-	result := p.Read(partition.ReadRequest{From: offset, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Mends: true, Archives: true})
+	result := p.ReadForBackup(partition.CopyRead{ReadRequest: partition.ReadRequest{From: offset, MaxBytes: 1, MinOne: true,
+		CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}})
 	if result.Code != kafka.ErrNone {
 		return nil, result.Code
 	}

@@ -37,7 +37,7 @@ func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) 
 
 // Replica is the part of *partition.Partition that an upload uses.
 type Replica interface {
-	Read(partition.ReadRequest) partition.ReadResult
+	ReadForBackup(partition.CopyRead) partition.CopyResult
 }
 
 // Upload copies a range of a leader's log to the archive as chunks, and stores a new manifest. The caller sets the
@@ -251,10 +251,10 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	return nil
 }
 
-func (u *Upload) read() (f mirrorsource.Fetched, _ partition.ReadResult, err error) {
-	result := u.Replica.Read(partition.ReadRequest{From: u.end, MaxBytes: min(archive.BlockBytes, cmp.Or(u.ChunkBytes, archive.BlockBytes)),
-		MinOne: true, CurrentEpoch: u.Task.Log.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true,
-		Mends: true, Archives: true})
+func (u *Upload) read() (f mirrorsource.Fetched, _ partition.CopyResult, err error) {
+	result := u.Replica.ReadForBackup(partition.CopyRead{ReadRequest: partition.ReadRequest{From: u.end,
+		MaxBytes: min(archive.BlockBytes, cmp.Or(u.ChunkBytes, archive.BlockBytes)), MinOne: true, CurrentEpoch: u.Task.Log.Epoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch}, Committed: true})
 	switch rng := result.Range; {
 	case result.Code == kafka.ErrKafkaStorageError:
 		err = result.Code

@@ -13,7 +13,7 @@ import (
 )
 
 // addBlock adds a block to the current chunk. `read` has the append times of the segment that the block came from.
-func (u *Upload) addBlock(b archive.Block, read partition.ReadResult) {
+func (u *Upload) addBlock(b archive.Block, read partition.CopyResult) {
 	now := u.Task.Log.Now
 	first, last := now, now
 	if read.Dates.IsKnown() {

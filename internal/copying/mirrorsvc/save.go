@@ -296,8 +296,8 @@ func (x *saveTask) read(ctx context.Context, o partition.Offsets) (f mirrorsourc
 		f.Batches, err = readLog(x.p, x.seen, o.LogEnd, scanBytes)
 		return f, false, err
 	}
-	result := x.p.Read(partition.ReadRequest{From: x.seen, MaxBytes: scanBytes, MinOne: true, CurrentEpoch: x.epoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true, Mends: true, Archives: true})
+	result := x.p.ReadForBackup(partition.CopyRead{ReadRequest: partition.ReadRequest{From: x.seen, MaxBytes: scanBytes,
+		MinOne: true, CurrentEpoch: x.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, Committed: true})
 	if result.Code != kafka.ErrNone {
 		if now := x.p.Offsets(); now.LogStart <= x.seen && x.seen < now.LocalStart { // The records were evicted meanwhile.
 			return x.read(ctx, now)

@@ -129,7 +129,8 @@ func (c *chaos) follow(who kafka.BrokerID) {
 	end := c.durable[who] + kafka.Offset(c.rand.IntN(int(o.LogEnd-c.durable[who])+1))
 	c.durable[who] = end
 	epoch := c.r.controller.epochOf(who)
-	res := p.Read(partition.ReadRequest{From: end, CurrentEpoch: o.Epoch, LastFetchedEpoch: p.Log().EpochAt(end-1, kafka.NoLeaderEpoch), Replica: who, ReplicaEpoch: epoch, MaxBytes: 1})
+	res := p.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: end, CurrentEpoch: o.Epoch,
+		LastFetchedEpoch: p.Log().EpochAt(end-1, kafka.NoLeaderEpoch), MaxBytes: 1}, Replica: who, ReplicaEpoch: epoch})
 	if res.Range.Source != nil {
 		res.Range.Source.Release()
 	}

@@ -122,9 +122,9 @@ func TestMend_InWhatIsBeingWritten(t *testing.T) {
 		if err := r.ground.Disk.FlipBit(file, 3*307272+9); err != nil { // the length of the batch that is read
 			t.Fatal(err)
 		}
-		read := partition.ReadRequest{From: p.Log().End() - 300, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
-		if got := p.Read(read); got.Code != kafka.ErrKafkaStorageError {
+		read := partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: p.Log().End() - 300, MaxBytes: 1, MinOne: true,
+			CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}}
+		if got := p.ReadForConsumer(read); got.Code != kafka.ErrKafkaStorageError {
 			t.Fatalf("%+v", got)
 		}
 		synctest.Wait()

@@ -245,7 +245,8 @@ func (r *rig) catchUp(id kafka.TopicIDPartition, follower kafka.BrokerID) {
 	p := r.partition(id)
 	o := p.Offsets()
 	epoch := r.controller.epochOf(follower)
-	res := p.Read(partition.ReadRequest{From: o.LogEnd, CurrentEpoch: o.Epoch, LastFetchedEpoch: p.Log().LastEpoch(), Replica: follower, ReplicaEpoch: epoch})
+	res := p.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: o.LogEnd, CurrentEpoch: o.Epoch,
+		LastFetchedEpoch: p.Log().LastEpoch()}, Replica: follower, ReplicaEpoch: epoch})
 	if res.Code != kafka.ErrNone || res.Diverging != nil {
 		r.t.Fatalf("fetch of broker %d: %v %v", follower, res.Code, res.Diverging)
 	}

@@ -349,9 +349,7 @@ func handleReadError(p Replica, err error) error {
 	if wrong, ok := errors.AsType[*corruptBatchError](err); ok {
 		// A verified read makes the log diagnose the corruption.
 		rng, corrupt := p.Log().ReadVerified(wrong.from, wrong.to, 0, true)
-		if rng.Source != nil {
-			rng.Source.Release()
-		}
+		rng.Release()
 		err = errors.Join(err, corrupt)
 	}
 	if _, corrupt := errors.AsType[*log.CorruptionError](err); corrupt {

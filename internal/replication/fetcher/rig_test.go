@@ -491,9 +491,16 @@ func (d *door) read(s *fakeSession, q *wire.FetchRequest, id int32, refused map[
 		if code := d.refuse[i]; code != kafka.ErrNone {
 			row.ErrorCode = int16(code)
 		} else {
-			res := d.r.leader.partitions[i].Read(partition.ReadRequest{From: kafka.Offset(x.want.FetchOffset), MaxBytes: min(left, int(x.want.PartitionMaxBytes)),
-				MinOne: left == int(q.MaxBytes), CurrentEpoch: kafka.LeaderEpoch(x.want.CurrentLeaderEpoch), LastFetchedEpoch: kafka.LeaderEpoch(x.want.LastFetchedEpoch),
-				Replica: kafka.BrokerID(q.ReplicaState.ID), ReplicaEpoch: kafka.BrokerEpoch(q.ReplicaState.Epoch)})
+			r := partition.ReadRequest{From: kafka.Offset(x.want.FetchOffset), MaxBytes: min(left, int(x.want.PartitionMaxBytes)),
+				MinOne: left == int(q.MaxBytes), CurrentEpoch: kafka.LeaderEpoch(x.want.CurrentLeaderEpoch),
+				LastFetchedEpoch: kafka.LeaderEpoch(x.want.LastFetchedEpoch)}
+			var res partition.CopyResult
+			if leader := d.r.leader.partitions[i]; q.ReplicaState.ID < 0 {
+				res, _ = leader.ReadForRepair(partition.CopyRead{ReadRequest: r})
+			} else {
+				res = leader.ReadForFollower(partition.FollowerRead{ReadRequest: r, Replica: kafka.BrokerID(q.ReplicaState.ID),
+					ReplicaEpoch: kafka.BrokerEpoch(q.ReplicaState.Epoch)}).CopyResult
+			}
 			o = res.Offsets
 			row.ErrorCode, row.RecordBatches = int16(res.Code), rangeBytes(d.r.t, res.Range)
 			left -= len(row.RecordBatches)

@@ -329,12 +329,7 @@ func (p *Partition) readOriginal(o producer.Original) ([]byte, error) {
 	if rng.Source == nil {
 		return nil, log.ErrOffsetOutOfRange
 	}
-	defer rng.Source.Release()
-	b := make([]byte, rng.Length)
-	if n, err := rng.Source.ReadAt(b, rng.Position); n < len(b) {
-		return nil, err
-	}
-	return b, nil
+	return rng.AppendAndRelease(nil)
 }
 
 // compareWithStore compares a batch with its evicted original. A download continues after the deadline, so that the client's

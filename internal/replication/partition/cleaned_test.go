@@ -58,8 +58,8 @@ func TestScenario_FollowerInsideOfWhatWasCleaned(t *testing.T) {
 	b.wantHolds("m0@1 m1@1 m2@1 m3@1 m7@1 m9@1")
 	d.wantHolds("m1@1 m7@1 m9@1")
 	for from, want := range map[kafka.Offset]kafka.Offset{0: 1, 1: 1, 2: 7, 7: 7, 8: 9} {
-		got := a.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: 1,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker})
+		got := a.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, MaxBytes: 1 << 20,
+			MinOne: true, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch}})
 		if got.Code != kafka.ErrNone || got.Range.Base != want {
 			t.Errorf("a client that asks for %d is answered from %d on, want %d (%v)", from, got.Range.Base, want, got.Code)
 			continue
@@ -191,8 +191,8 @@ func TestRead_NoEmptyBatchWithoutItsRecord(t *testing.T) {
 	a.flush()
 	a.clean(1)
 	for room, want := range map[int]kafka.Offset{500: 0, 1100: 2, 2000: 2} {
-		got := a.Read(partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1, LastFetchedEpoch: kafka.NoLeaderEpoch,
-			Replica: kafka.NoBroker})
+		got := a.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: room, CurrentEpoch: 1,
+			LastFetchedEpoch: kafka.NoLeaderEpoch}})
 		if r := got.Range; got.Code != kafka.ErrNone || r.End != want || (r.Source == nil) != (want == 0) || !got.More {
 			t.Errorf("room for %d bytes: %d bytes up to %d, expected up to %d (%v)", room, r.Length, r.End, want, got.Code)
 		}

@@ -175,34 +175,16 @@ func (p *Partition) PinTombstones() (end func()) {
 // ReportUnreadable reports that another component, such as the log cleaner, failed to read this replica's records.
 func (p *Partition) ReportUnreadable(err error) { p.tellUnreadable(err) }
 
-// readWithCompaction serves a follower's fetch and adds the leader's compaction state, which the follower needs in
-// order to detect missed tombstones.
-func (p *Partition) readWithCompaction(r ReadRequest) ReadResult {
+// readBetweenCompactions calls `read`, which sets *rng, and returns the compaction state that held during the call. It
+// releases the range and reads again if compaction has changed the log meanwhile, which happens once or twice per compaction.
+func (p *Partition) readBetweenCompactions(rng *log.Range, read func()) compaction.PeerState {
 	for {
 		state := p.log.CompactionState()
-		result := p.read(r)
-		// Compaction changed the log during the read, so retry. This happens once or twice per compaction.
-		if state != p.log.CompactionState() {
-			if result.Range.Source != nil {
-				result.Range.Source.Release()
-			}
-			continue
+		read()
+		if state == p.log.CompactionState() {
+			return state
 		}
-		state.Reaped = max(state.Reaped, result.orphaned)
-		switch {
-		case result.Code != kafka.ErrNone || state.SupersedeEnd == 0 || result.standing == electable:
-		case result.standing == perhapsElectable && r.From < state.Reaped:
-			if result.Range.Source != nil {
-				result.Range.Source.Release()
-			}
-			result.Range = log.Range{}
-		default:
-			result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = state.SupersedeEnd, state.Reaped, state.ReapCount
-		}
-		if r.Replica != kafka.NoBroker && result.Range.Length > 0 {
-			result.Producers = p.log.CompactedChecksums(result.Range.Base, result.Range.End)
-		}
-		return result
+		rng.Release()
 	}
 }
 
@@ -219,7 +201,7 @@ const (
 
 // noteFollowerFetchLocked records a follower's fetch offset, and adds the leader's tombstone state and the
 // follower's electability to the result.
-func (p *Partition) noteFollowerFetchLocked(r ReadRequest, result *ReadResult) {
+func (p *Partition) noteFollowerFetchLocked(r FollowerRead, result *FollowerResult) {
 	result.Told.ReapableOnAll, result.Told.CleanTarget = p.everywhereLocked(), p.wantedLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
 		switch {

@@ -126,8 +126,8 @@ func followOnce(n, l *node) error {
 	if !ok {
 		return n.Err()
 	}
-	r := l.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
-		Replica: n.id, ReplicaEpoch: n.epoch})
+	r := l.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true,
+		CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: n.epoch})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)

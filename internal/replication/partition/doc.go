@@ -49,8 +49,8 @@
 //	transactions.go  verifying transactions, the last stable offset, what is open
 //	markers.go    ending transactions
 //	reserve.go    what may use the reserve of a full follower
-//	resent.go     records that a follower asks for again are verified
-//	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
+//	read.go       reads of consumers, repairs and backups, look-ups, waiting for data
+//	read_follower.go  the leader's answer to a follower's fetch
 //	read_tier.go  reads and look-ups of evicted records
 //	replica.go    a follower: what to fetch, what to take over, what to report
 //	leader_contact.go  a follower that is out of touch sends consumers back

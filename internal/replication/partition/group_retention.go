@@ -26,7 +26,7 @@ type groupHold struct {
 // result is false if the setting is empty or this replica is not the leader.
 func (p *Partition) OffsetQuery() (groupretention.OffsetQuery, bool) {
 	groups := p.config.Load().Groups
-	return groupretention.OffsetQuery{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
+	return groupretention.OffsetQuery{ID: p.id, Groups: groups.Names()}, groups != "" && p.Offsets().Leading
 }
 
 // Release returns the permit to delete the records that all groups in retention.groups have committed, and the
@@ -69,7 +69,7 @@ func (l retentionLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 // `least`, and whether that data includes records. It blocks on disk I/O.
 func (p *Partition) RecordGroupHold(released permit.Released, least groupretention.GroupOffset) (backlog log.Backlog, overdue bool) {
 	at, err := released.Time()
-	o, groups := p.snapshot(), p.config.Load().Groups
+	o, groups := p.Offsets(), p.config.Load().Groups
 	if err != nil || !o.Leading {
 		return log.Backlog{}, false
 	}

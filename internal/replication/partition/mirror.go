@@ -124,7 +124,7 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 	if !m.Leads() {
 		return kafka.ErrNotLeaderOrFollower
 	}
-	o := m.p.snapshot()
+	o := m.p.Offsets()
 	if before = min(before, o.HighWatermark, m.p.releasedEnd(released)); before <= o.LogStart {
 		return kafka.ErrNone
 	}

@@ -13,12 +13,14 @@ import (
 
 // read fetches up to `room` bytes as the follower `by`, or as a consumer if `by` is nil.
 func (n *node) read(by *node, from kafka.Offset, room int) partition.ReadResult {
-	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
-	if by != nil {
-		r.Replica, r.ReplicaEpoch, r.LastFetchedEpoch = by.id, by.epoch, by.Log().LastEpoch()
+	r := partition.ReadRequest{From: from, MaxBytes: room, CurrentEpoch: n.c.epoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+	var result partition.ReadResult
+	if by == nil {
+		result = n.ReadForConsumer(partition.ConsumerRead{ReadRequest: r}).ReadResult
+	} else {
+		r.LastFetchedEpoch = by.Log().LastEpoch()
+		result = n.ReadForFollower(partition.FollowerRead{ReadRequest: r, Replica: by.id, ReplicaEpoch: by.epoch}).ReadResult
 	}
-	result := n.Read(r)
 	if result.Range.Source != nil {
 		result.Range.Source.Release()
 	}

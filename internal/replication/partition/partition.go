@@ -176,7 +176,7 @@ type Partition struct {
 		// following is the state of a follower.
 		following following
 		pushes    *pushState // of a leader; nil before the first small append of its epoch
-		sent      lastSent
+		sent      []sentTo
 		blind     isr.BlindSpot
 		lastCut   *Cut            // since the partition was opened; nil without one
 		reaping   *tombstoneState // nil where compaction has never mattered

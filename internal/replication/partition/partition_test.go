@@ -157,7 +157,9 @@ func TestAppend_IsToldWhenItIsFlushed(t *testing.T) {
 	first, second := w.append(partition.WaitISR, nil, "a", "b"), w.append(partition.WaitLocal, nil, "c")
 	w.wantWaiting(first)
 	w.wantWaiting(second)
-	if r := w.Read(partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: -1, LastFetchedEpoch: -1, Replica: -1}); r.Range.Length != 0 || r.Code != 0 {
+	all := partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: -1,
+		LastFetchedEpoch: -1}}
+	if r := w.ReadForConsumer(all); r.Range.Length != 0 || r.Code != 0 {
 		t.Errorf("bytes that are not committed were read: %+v", r)
 	}
 	w.Flushed(2)
@@ -243,7 +245,8 @@ func TestFailed_WakesEverybody(t *testing.T) {
 		t.Error("a reader was not woken")
 	}
 	w.wantCode(w.append(partition.WaitISR, nil, "c"), kafka.ErrKafkaStorageError)
-	r := w.Read(partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: -1, LastFetchedEpoch: -1, Replica: -1})
+	r := w.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true,
+		CurrentEpoch: -1, LastFetchedEpoch: -1}})
 	if r.Code != 0 || r.Range.Base != 0 || r.Range.End != 1 {
 		t.Errorf("reading what was committed: %+v", r)
 	}
@@ -315,7 +318,8 @@ func TestPageCache(t *testing.T) {
 func (w *world) stored() (headers []record.Header, values []string) {
 	w.t.Helper()
 	w.storage.flush()
-	r := w.Read(partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: -1, LastFetchedEpoch: -1, Replica: -1})
+	r := w.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true,
+		CurrentEpoch: -1, LastFetchedEpoch: -1}})
 	if r.Code != 0 || r.Range.Source == nil {
 		w.t.Fatalf("%+v", r)
 	}

@@ -172,7 +172,7 @@ const (
 
 // fetchedLocked runs before a follower's fetch is read. It updates the push state and returns how to handle the
 // fetch.
-func (x Pushes) fetchedLocked(r ReadRequest, a *after) pushVerdict {
+func (x Pushes) fetchedLocked(r FollowerRead, a *after) pushVerdict {
 	s := x.p.mu.pushes
 	if s == nil || r.CurrentEpoch != x.p.mu.epoch {
 		return serveFetch

@@ -9,7 +9,7 @@ import (
 )
 
 // mayBeginLocked reports whether the leader may start pushing to a follower whose fetch has matched the log.
-func (x Pushes) mayBeginLocked(r ReadRequest, now time.Time) bool {
+func (x Pushes) mayBeginLocked(r FollowerRead, now time.Time) bool {
 	p, s := x.p, x.p.mu.pushes
 	if r.Push.To == nil || s == nil || s.run < pushAfter || now.Sub(s.last) > PushWithin || s.of(r.Replica) != nil ||
 		p.checkReplicaLocked(r.Replica, r.CurrentEpoch) != kafka.ErrNone {
@@ -22,7 +22,7 @@ func (x Pushes) mayBeginLocked(r ReadRequest, now time.Time) bool {
 
 // agreesOnCompactionLocked reports whether the leader and the follower have nothing to tell each other about
 // compaction, for which pushes have no room. Any later change of these values stops the pushing.
-func (x Pushes) agreesOnCompactionLocked(r ReadRequest) bool {
+func (x Pushes) agreesOnCompactionLocked(r FollowerRead) bool {
 	p := x.p
 	compact, compactedTo := p.config.Load().Compact, p.log.CompactionState().SupersedeEnd
 	switch {
@@ -40,7 +40,7 @@ func (x Pushes) agreesOnCompactionLocked(r ReadRequest) bool {
 
 // beginLocked starts pushing with the batches from the fetch offset up to `end`, which may be none. It returns false
 // if they do not reach the log end, or the stream cannot take them.
-func (x Pushes) beginLocked(r ReadRequest, batches []byte, end kafka.Offset) bool {
+func (x Pushes) beginLocked(r FollowerRead, batches []byte, end kafka.Offset) bool {
 	p, to := x.p, r.Push.To
 	first := Piece{Epoch: p.mu.epoch, From: r.From, HighWatermark: p.highLocked(), Records: batches}
 	if end != p.log.End() || !to.Begin(p, first) || len(batches) > 0 && !to.Push(p, first, end) {
@@ -53,7 +53,7 @@ func (x Pushes) beginLocked(r ReadRequest, batches []byte, end kafka.Offset) boo
 
 // beginWith tries to start pushing with the records that a fetch has just read, and otherwise returns `read`
 // unchanged. A distant follower of a busy partition needs this, because its fetches never find the log end.
-func (x Pushes) beginWith(r ReadRequest, read ReadResult, now time.Time) ReadResult {
+func (x Pushes) beginWith(r FollowerRead, read FollowerResult, now time.Time) FollowerResult {
 	p, rng := x.p, read.Range
 	if rng.Source == nil || rng.Length > PushedMax || rng.Position == 0 || rng.Base != r.From || rng.End != read.Offsets.LogEnd {
 		return read
@@ -69,5 +69,5 @@ func (x Pushes) beginWith(r ReadRequest, read ReadResult, now time.Time) ReadRes
 		return read
 	}
 	rng.Source.Release()
-	return ReadResult{Pushed: true}
+	return FollowerResult{Pushed: true}
 }

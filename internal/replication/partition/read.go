@@ -1,8 +1,8 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
-	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
@@ -11,97 +11,65 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// ReadRequest asks for records from an offset on.
+// ReadRequest is what consumers, followers and repairs all ask for: whole batches from an offset on.
 type ReadRequest struct {
 	From     kafka.Offset
 	MaxBytes int
-	// MinOne allows the first batch to be larger than MaxBytes.
-	MinOne bool
-	// Consumer is set for a Fetch request, which gets evicted records as EvictedParts.
-	Consumer EvictedConsumer
-	// CurrentEpoch is the leader epoch that the client believes in, or
-	// NoLeaderEpoch (KIP-320).
-	CurrentEpoch kafka.LeaderEpoch
-	// LastFetchedEpoch is the epoch of the record before From, or NoLeaderEpoch
-	// (KIP-595): the answer may name a divergence.
-	LastFetchedEpoch kafka.LeaderEpoch
-	// Committed asks for the last stable offset as the bound (read_committed).
-	Committed bool
-	// Replica is the broker that reads as a follower, NoBroker for a consumer. A
-	// follower reads to the end of the log, and its position counts as its progress
-	// where it matches. CurrentEpoch is set then, and ReplicaEpoch is that broker's
-	// incarnation.
-	Replica      kafka.BrokerID
-	ReplicaEpoch kafka.BrokerEpoch
-	// LogStart is where that follower's log starts.
-	LogStart kafka.Offset
-	// FromFollower lets a consumer read here while this replica follows: up to the
-	// high watermark that it knows (KIP-392).
-	FromFollower bool
-	// AwaitsNew is set for a consumer that would wait here for new records. A suspended leader refuses it once it has
-	// read all that is stored.
-	AwaitsNew bool
-	// Again: the records are verified first. The reader has got them before, and asks again, as
-	// somebody does who met a wrong checksum.
-	Again bool
-	// MayDefer allows a Range that the caller has yet to verify; see log.Log.ReadDeferred.
-	MayDefer bool
-	// Mends: the records are to replace another replica's, with all that belongs to them.
-	Mends bool
-	// Archives: they are for a backup, which counts as no reader's traffic. It needs what Mends brings.
-	Archives bool
-	// Push is set for a follower that takes pushes, whose session has been answered in this epoch and subscribes.
-	Push PushOffer
+	MinOne   bool // The first batch may be larger than MaxBytes.
+	// CurrentEpoch is the leader epoch that the reader believes in (KIP-320), and LastFetchedEpoch is the epoch of the
+	// record before From (KIP-595). NoLeaderEpoch skips the check, except for a follower.
+	CurrentEpoch, LastFetchedEpoch kafka.LeaderEpoch
 }
 
-// ReadResult is what there is to read. Range.Source, when set, is retained: the
-// reader releases it.
+// ReadResult is what every kind of reader gets. The reader releases Range.Source, if it is set.
 type ReadResult struct {
 	Code      kafka.ErrorCode
 	Offsets   Offsets
 	Range     log.Range
 	Diverging *EpochEnd
-	// Suspended is true if the reader is refused because this leader may have been replaced.
-	Suspended bool
-	// Evicted has the batches of Range if they come from the store. Range.Source is nil then. The reader must not modify
-	// the bytes.
-	Evicted []byte
-	// EvictedParts replaces Evicted for the records of a request with a Consumer. The reader releases them.
-	EvictedParts []EvictedPart
+	Suspended bool          // The reader is refused because this leader may have been replaced.
+	Aborted   []log.Aborted // The aborted transactions with records in Range, for a read with Committed.
+	// More is true if the result may change although subscribers hear of no change. There are records that found no room,
+	// are throttled or are not committed yet, or the reader's next fetch brings about a proposal.
+	More bool
+}
+
+// ConsumerRead is the request of a consumer or a share group.
+type ConsumerRead struct {
+	ReadRequest
+	Committed    bool            // The bound is the last stable offset (read_committed), and not the high watermark.
+	FromFollower bool            // A follower may answer, up to the high watermark that it knows (KIP-392).
+	AwaitsNew    bool            // The consumer would wait here, so a suspended leader refuses it once it has caught up.
+	Again        bool            // The consumer may have met a wrong checksum in these records, so they are verified first.
+	MayDefer     bool            // The caller can verify the Range itself; see log.Log.ReadDeferred.
+	Consumer     EvictedConsumer // It is set for a Fetch request, which gets evicted records as EvictedParts.
+}
+
+// ConsumerResult adds the records that come from the store. Range.Source is nil for those.
+type ConsumerResult struct {
+	ReadResult
+	Evicted      []byte        // The batches of Range, which the reader must not modify.
+	EvictedParts []EvictedPart // They replace Evicted if the request has a Consumer. The reader releases them.
 	// Downloading is set if the records are on their way from the store. It is closed when another read is worthwhile.
 	// Subscribers and waiting consumers are woken after that.
 	Downloading <-chan struct{}
-	// Aborted are the aborted transactions with records in Range, for who asked with Committed.
-	Aborted []log.Aborted
-	// More: the answer may become another one though subscribers hear of no change. There are
-	// records that found no room or are held back by a throttle, some that are not committed
-	// yet, or a proposal that the reader's next fetch brings about.
-	More bool
-	// Pushed: there is nothing to say, because the follower learns everything by pushes. Subscribers hear when that ends.
-	Pushed bool
-	// Urgent: the follower is to get this answer now, whatever it has been told before.
-	Urgent bool
-	// KeepReserve: the follower's disk is full, and it must not copy these records into its reserve.
-	KeepReserve bool
-	// Dates of the records, and the blind spot of the leader, are for followers.
+}
+
+// CopyRead is the request of a repair or a backup. Committed and FromFollower are as in ConsumerRead.
+type CopyRead struct {
+	ReadRequest
+	Committed, FromFollower bool
+}
+
+// CopyResult adds what a copy needs besides the batches: their append times, and how far they were compacted.
+type CopyResult struct {
+	ReadResult
 	Dates log.Dates
-	Blind isr.BlindSpot
-	// LacksUpTo is for who mends, and gets no records: the next offset that this replica may have.
-	LacksUpTo kafka.Offset
-	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
-	// state below the local log start. With records, it has the original checksums of compacted batches.
-	Producers []byte
-	// Told is for followers, and for who mends.
-	Told     compaction.PeerState
-	standing electability
-	orphaned kafka.Offset // see reaping
+	Told  compaction.PeerState
 }
 
 // EpochEnd names the end of the largest epoch at or below a requested one.
-type EpochEnd struct {
-	Epoch kafka.LeaderEpoch
-	End   kafka.Offset
-}
+type EpochEnd = isr.EpochEnd
 
 // checkEpoch compares the epoch that a client believes in with the present one.
 func checkEpoch(o Offsets, believed kafka.LeaderEpoch, fromFollower bool) kafka.ErrorCode {
@@ -117,79 +85,149 @@ func checkEpoch(o Offsets, believed kafka.LeaderEpoch, fromFollower bool) kafka.
 	}
 }
 
-// snapshot takes the marks before anything is read, so that the answer never
-// claims more than what was true then. Reads go on when writes have failed.
-func (p *Partition) snapshot() Offsets {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.offsetsLocked()
+// ReadForConsumer returns committed batches from the log or the store, and leaves out batches without records.
+func (p *Partition) ReadForConsumer(r ConsumerRead) (result ConsumerResult) {
+	defer func() { p.countRead(result.Code) }()
+	empty := p.admit(r, inConsumerRange)
+	if empty.Code != kafka.ErrNone || empty.Diverging != nil {
+		return ConsumerResult{ReadResult: empty}
+	}
+	if r.From >= empty.Offsets.LocalStart {
+		result = p.readLocal(r, empty)
+		if result.Code != kafka.ErrOffsetOutOfRange {
+			return result
+		}
+		// The log has changed during the read. If the records were evicted, the store still has them.
+		empty.Offsets = p.Offsets()
+		empty.Code = cmp.Or(checkEpoch(empty.Offsets, r.CurrentEpoch, r.FromFollower), inConsumerRange(r.From, empty.Offsets))
+		if empty.Code != kafka.ErrNone {
+			return ConsumerResult{ReadResult: empty}
+		}
+		if r.From >= empty.Offsets.LocalStart {
+			return result
+		}
+	}
+	return p.readEvicted(r, ConsumerResult{ReadResult: empty})
 }
 
-// Read returns whole batches that hold [From, bound), where bound is the high
-// watermark or the last stable offset.
-func (p *Partition) Read(r ReadRequest) ReadResult {
-	p.flow.reads.Add(1)
-	var result ReadResult
-	if r.Replica != kafka.NoBroker || r.Mends {
-		result = p.readWithCompaction(r)
-		result.Dates = p.log.Ages().Of(result.Range)
-	} else {
-		result = p.read(r)
+// readLocal serves a consumer from the log.
+func (p *Partition) readLocal(r ConsumerRead, empty ReadResult) ConsumerResult {
+	read := p.log.Read
+	if r.Again {
+		read = p.log.ReadVerified
+	} else if r.MayDefer {
+		read = p.log.ReadDeferred
 	}
-	if result.Code != kafka.ErrNone {
-		p.flow.unread.Add(1)
+	send := func(from, bound kafka.Offset, maxBytes int, minOne bool) (log.Range, error) {
+		rng, err := read(from, bound, maxBytes, minOne)
+		if err == nil {
+			rng = p.log.PassEmpty(rng, from, bound, maxBytes, minOne)
+			p.countSent(rng, empty.Offsets)
+		}
+		return rng, err
 	}
-	if r.Mends && result.Range.Length == 0 {
-		result.LacksUpTo = p.log.LacksUpTo(r.From)
+	if r.Committed {
+		return ConsumerResult{ReadResult: Transactions{p}.readForConsumer(r.ReadRequest, send, empty)}
+	}
+	return ConsumerResult{ReadResult: p.readTo(empty.Offsets.HighWatermark, r.ReadRequest, send, empty)}
+}
+
+// ReadForBackup returns verified, committed batches as the local log stores them. They do not count as traffic.
+func (p *Partition) ReadForBackup(r CopyRead) (result CopyResult) {
+	state := p.readBetweenCompactions(&result.Range, func() { result.ReadResult = p.readStored(r, p.log.ReadVerified) })
+	if result.Code == kafka.ErrNone && state.SupersedeEnd != 0 {
+		result.Told = state
+	}
+	result.Dates = p.log.Ages().Of(result.Range)
+	p.countRead(result.Code)
+	return result
+}
+
+// ReadForRepair is ReadForBackup for a broker that replaces its corrupt records, and counts as traffic. If there are no
+// batches, lacksUpTo is the next offset that this replica may have.
+func (p *Partition) ReadForRepair(r CopyRead) (result CopyResult, lacksUpTo kafka.Offset) {
+	result = p.ReadForBackup(r)
+	if result.Range.Length == 0 {
+		return result, p.log.LacksUpTo(r.From)
+	}
+	p.countSent(result.Range, result.Offsets)
+	return result, 0
+}
+
+// ReadForMetrics returns the leader's committed local batch at an offset. It neither verifies it nor counts it as traffic.
+func (p *Partition) ReadForMetrics(from kafka.Offset) log.Range {
+	r := ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}
+	result := p.readStored(CopyRead{ReadRequest: r}, p.log.Read)
+	p.countRead(result.Code)
+	return result.Range
+}
+
+// readStored reads committed batches as the local log stores them.
+func (p *Partition) readStored(r CopyRead, read logRead) ReadResult {
+	empty := p.admit(ConsumerRead{ReadRequest: r.ReadRequest, FromFollower: r.FromFollower}, inRange)
+	switch {
+	case empty.Code != kafka.ErrNone || empty.Diverging != nil:
+		return empty
+	case r.Committed:
+		return Transactions{p}.read(r.ReadRequest, read, empty)
+	}
+	return p.readTo(empty.Offsets.HighWatermark, r.ReadRequest, read, empty)
+}
+
+// admit checks the epochs and the position of any reader but a follower, and returns a result without records. Its
+// offsets are from before the read, so that the answer never claims more than was true then.
+func (p *Partition) admit(r ConsumerRead, checkRange func(kafka.Offset, Offsets) kafka.ErrorCode) ReadResult {
+	o := p.Offsets()
+	result := ReadResult{Offsets: o, Code: checkEpoch(o, r.CurrentEpoch, r.FromFollower)}
+	switch {
+	case result.Code != kafka.ErrNone:
+	case o.Following && p.Err() != nil:
+		result.Code = kafka.ErrKafkaStorageError // a leader's committed bytes stay readable; these may not be the leader's
+	case r.needsSuccessor(o) && p.isSuspended():
+		result.Code, result.Suspended = kafka.ErrNotLeaderOrFollower, true
+	default:
+		result.Diverging = p.diverging(r.ReadRequest)
+		if result.Diverging == nil {
+			result.Code = checkRange(r.From, o)
+		}
 	}
 	return result
 }
 
-func (p *Partition) read(r ReadRequest) ReadResult {
-	if r.Replica != kafka.NoBroker {
-		return p.readAsReplica(r)
+// inRange says what a reader is told about a position. A leader answers beyond its high watermark with nothing: it may
+// not know yet what is committed. So may a follower not know what the leader has.
+func inRange(from kafka.Offset, o Offsets) kafka.ErrorCode {
+	switch {
+	case o.Following && from > o.HighWatermark && from >= o.LogStart:
+		return kafka.ErrOffsetNotAvailable
+	case from < o.LogStart || from > o.LogEnd:
+		return kafka.ErrOffsetOutOfRange
 	}
-	o := p.snapshot()
-	result := ReadResult{Offsets: o, Code: checkEpoch(o, r.CurrentEpoch, r.FromFollower)}
-	if result.Code != kafka.ErrNone {
-		return result
-	}
-	if o.Following && p.Err() != nil {
-		result.Code = kafka.ErrKafkaStorageError // a leader's committed bytes stay readable; these may not be the leader's
-		return result
-	}
-	if r.needsSuccessor(o) && p.isSuspended() {
-		result.Code, result.Suspended = kafka.ErrNotLeaderOrFollower, true
-		return result
-	}
-	if result.Diverging = p.diverging(r); result.Diverging != nil {
-		return result
-	}
-	if result.Code = inRange(r, o); result.Code != kafka.ErrNone {
-		return result
-	}
-	return p.readConsumer(r, result)
+	return kafka.ErrNone
 }
 
-// inRange says what a consumer is told about a position. A leader answers beyond
-// its high watermark with nothing: it may not know yet what is committed. So may a
-// follower not know what the leader has.
+// inConsumerRange is inRange for a consumer.
 //
 // Deviations from Apache Kafka:
 //   - Below its local start, a follower answers NOT_LEADER_OR_FOLLOWER. Its metadata may not say yet that the records
 //     were evicted, and OFFSET_OUT_OF_RANGE would make the consumer skip them.
-func inRange(r ReadRequest, o Offsets) kafka.ErrorCode {
-	switch from := r.From; {
-	case o.Following && from < o.LocalStart && !r.Mends:
+func inConsumerRange(from kafka.Offset, o Offsets) kafka.ErrorCode {
+	if o.Following && from < o.LocalStart {
 		return kafka.ErrNotLeaderOrFollower
-	case from < o.LogStart:
-		return kafka.ErrOffsetOutOfRange
-	case o.Following && from > o.HighWatermark:
-		return kafka.ErrOffsetNotAvailable
-	case from > o.LogEnd:
-		return kafka.ErrOffsetOutOfRange
 	}
-	return kafka.ErrNone
+	return inRange(from, o)
+}
+
+func (p *Partition) countRead(code kafka.ErrorCode) {
+	p.flow.reads.Add(1)
+	if code != kafka.ErrNone {
+		p.flow.unread.Add(1)
+	}
+}
+
+func (p *Partition) countSent(rng log.Range, o Offsets) {
+	p.flow.out.Add(rng.Length)
+	p.outward.totals.read(p, rng.Length, o.Following)
 }
 
 // diverging compares the reader's last record with the log (KIP-595, KIP-279).
@@ -210,36 +248,16 @@ func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 	return nil
 }
 
-// divergingReplica is the same for a follower, whose rules are isr's.
-func (p *Partition) divergingReplica(r ReadRequest) *EpochEnd {
-	part, diverges := isr.Diverges(history{p.log}, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From})
-	if !diverges {
-		return nil
-	}
-	end := EpochEnd(part)
-	return &end
-}
+// logRead is log.Log.Read or one of its variants.
+type logRead func(from, bound kafka.Offset, maxBytes int, minOne bool) (log.Range, error)
 
 // readTo reads whole batches of [r.From, bound).
-func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult) ReadResult {
+func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, read logRead, result ReadResult) ReadResult {
 	result.More = result.More || r.From < bound
 	if r.From >= bound || (r.MaxBytes <= 0 && !r.MinOne) {
 		return result // nothing committed yet, or no room: an empty answer, not an error
 	}
-	read := p.log.Read
-	if r.Again || r.Mends {
-		read = p.log.ReadVerified
-	} else if r.MayDefer {
-		read = p.log.ReadDeferred
-	}
 	rng, err := read(r.From, bound, r.MaxBytes, r.MinOne)
-	if err == nil && r.Replica == kafka.NoBroker && !r.Archives {
-		if !r.Mends {
-			rng = p.log.PassEmpty(rng, r.From, bound, r.MaxBytes, r.MinOne)
-		}
-		p.flow.out.Add(rng.Length)
-		p.outward.totals.read(p, rng.Length, result.Offsets.Following)
-	}
 	switch {
 	case err == nil:
 		result.Range = rng
@@ -259,76 +277,6 @@ func (p *Partition) tellUnreadable(err error) {
 	}
 }
 
-// readAsReplica answers a follower: to the end of the log, durable or not, so that
-// its transfer and the flush here overlap.
-func (p *Partition) readAsReplica(r ReadRequest) ReadResult {
-	var a after
-	now := p.clock.Now()
-	p.mu.Lock()
-	turn := Pushes{p}.fetchedLocked(r, &a)
-	if turn == isPushed {
-		p.mu.Unlock()
-		return ReadResult{Pushed: true}
-	}
-	result := p.matchLocked(r, now, &a)
-	matched := result.Code == kafka.ErrNone && result.Diverging == nil
-	mayPush := matched && turn == serveFetch && Pushes{p}.mayBeginLocked(r, now)
-	begun := mayPush && Pushes{p}.beginLocked(r, nil, r.From)
-	throttle := p.sendThrottleLocked(r.Replica)
-	r.Again = r.Again || p.mu.sent.isRepeated(r)
-	result.KeepReserve = matched && diskReserve{p}.keepReserveLocked(r)
-	result.Blind = p.mu.blind
-	p.release(&a)
-	if begun {
-		return ReadResult{Pushed: true}
-	}
-	result.Urgent = turn != serveFetch
-	if !matched || turn == staleFetch {
-		return result
-	}
-	if mayPush {
-		return Pushes{p}.beginWith(r, p.readForReplica(r, result), now)
-	}
-	if throttle == nil {
-		return p.readForReplica(r, result)
-	}
-	room, _ := throttle.room()
-	if room == 0 {
-		return result
-	}
-	r.MaxBytes = int(min(int64(r.MaxBytes), room))
-	result = p.readForReplica(r, result)
-	throttle.take(result.Range.Length)
-	return result
-}
-
-// matchLocked compares a follower's position with the log, and notes it where it
-// matches.
-func (p *Partition) matchLocked(r ReadRequest, now time.Time, a *after) ReadResult {
-	result := ReadResult{Code: p.checkReplicaLocked(r.Replica, r.CurrentEpoch)}
-	switch {
-	case result.Code != kafka.ErrNone:
-	case r.From < p.log.Start():
-		// Before any comparison: of what was deleted nothing is known any more, and
-		// the follower begins anew where the log starts.
-		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r)
-	default:
-		result.Diverging = p.divergingReplica(r)
-		if result.Diverging == nil && r.From > p.log.End() {
-			result.Code = kafka.ErrOffsetOutOfRange
-		} else if result.Diverging == nil {
-			p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
-		}
-	}
-	result.Offsets = p.offsetsLocked()
-	result.Offsets.LogStart = result.Offsets.LocalStart // Followers copy only the local log.
-	if result.Code == kafka.ErrNone {
-		p.noteFollowerFetchLocked(r, &result)
-	}
-	result.More = p.mu.role == leads && p.mu.lead.IsBackingOff(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
-	return result
-}
-
 // Await says what a parked fetch waits for.
 type Await struct {
 	// From is the position of the fetch.
@@ -338,7 +286,7 @@ type Await struct {
 	// HighWatermark, which is what its last answer said.
 	Replica       kafka.BrokerID
 	HighWatermark kafka.Offset
-	// FromFollower and Committed: as in ReadRequest.
+	// FromFollower and Committed: as in ConsumerRead.
 	FromFollower, Committed bool
 	// SendsBack: the fetch is answered when RedirectTarget names a leader, and a consumer's also when the leader is
 	// suspended, so it must not wait then.
@@ -401,7 +349,7 @@ func (p *Partition) LookUp(ts kafka.Timestamp, believed kafka.LeaderEpoch, commi
 		if ts < 0 && ts != kafka.TimestampMax {
 			return false
 		}
-		o := p.snapshot()
+		o := p.Offsets()
 		return o.LogStart < o.LocalStart
 	}
 	if !needsStore() {
@@ -415,7 +363,7 @@ func (p *Partition) LookUp(ts kafka.Timestamp, believed kafka.LeaderEpoch, commi
 
 // lookUpLocal is LookUp without the evicted records.
 func (p *Partition) lookUpLocal(ts kafka.Timestamp, believed kafka.LeaderEpoch, committed bool) (at OffsetAt, found bool, err error) {
-	o := p.snapshot()
+	o := p.Offsets()
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
 		return OffsetAt{}, false, code
 	}
@@ -456,7 +404,7 @@ func (p *Partition) lookUpLocal(ts kafka.Timestamp, believed kafka.LeaderEpoch, 
 // EndOfEpoch answers OffsetForLeaderEpoch (KIP-101, KIP-279): the largest epoch
 // at or below epoch, and where it ends.
 func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kafka.ErrorCode) {
-	o := p.snapshot()
+	o := p.Offsets()
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
 		return EpochEnd{}, code
 	}

@@ -74,46 +74,16 @@ var (
 	errStillDownloading = errors.New("the evicted records are still being downloaded")
 )
 
-// readConsumer serves a consumer whose position is in range, from the log or from the store. Repairs and uploads read
-// only the log.
-func (p *Partition) readConsumer(r ReadRequest, empty ReadResult) ReadResult {
-	if isLocalOnly := r.Mends || r.Archives; isLocalOnly || r.From >= empty.Offsets.LocalStart {
-		result := p.readLocal(r, empty)
-		if result.Code != kafka.ErrOffsetOutOfRange || isLocalOnly {
-			return result
-		}
-		// The log has changed during the read. If the records were evicted, the store still has them.
-		empty.Offsets = p.snapshot()
-		if empty.Code = checkEpoch(empty.Offsets, r.CurrentEpoch, r.FromFollower); empty.Code == kafka.ErrNone {
-			empty.Code = inRange(r, empty.Offsets)
-		}
-		if empty.Code != kafka.ErrNone {
-			return empty
-		}
-		if r.From >= empty.Offsets.LocalStart {
-			return result
-		}
-	}
-	return p.readEvicted(r, empty)
-}
-
-func (p *Partition) readLocal(r ReadRequest, empty ReadResult) ReadResult {
-	if r.Committed {
-		return Transactions{p}.read(r, empty)
-	}
-	return p.readTo(empty.Offsets.HighWatermark, r, empty)
-}
-
 // readEvicted serves a position between the log start offset and the local start. The store has only committed
 // records, so the isolation level makes no difference.
-func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
+func (p *Partition) readEvicted(r ConsumerRead, result ConsumerResult) ConsumerResult {
 	result.More = true
 	if r.MaxBytes = min(r.MaxBytes, evictedBytesMax); r.MaxBytes <= 0 && !r.MinOne && r.Consumer == nil {
 		return result
 	}
 	got := p.askStore(r, result.Offsets)
 	switch {
-	case got.Err != nil && r.From < p.snapshot().LogStart:
+	case got.Err != nil && r.From < p.Offsets().LogStart:
 		result.Code = kafka.ErrOffsetOutOfRange // The records were deleted during the read.
 	case got.Err != nil:
 		result.Code = kafka.ErrKafkaStorageError
@@ -123,8 +93,7 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 		for _, part := range got.Parts {
 			result.Range.Length += int64(part.Len())
 		}
-		p.flow.out.Add(result.Range.Length)
-		p.outward.totals.read(p, result.Range.Length, result.Offsets.Following)
+		p.countSent(result.Range, result.Offsets)
 	case got.End >= result.Offsets.LocalStart:
 		return p.passEvictedEmpty(r, result)
 	default:
@@ -133,7 +102,7 @@ func (p *Partition) readEvicted(r ReadRequest, result ReadResult) ReadResult {
 	return result
 }
 
-func (p *Partition) askStore(r ReadRequest, o Offsets) EvictedResult {
+func (p *Partition) askStore(r ConsumerRead, o Offsets) EvictedResult {
 	if p.outward.evicted == nil {
 		return EvictedResult{Err: errNoStore}
 	}
@@ -143,10 +112,10 @@ func (p *Partition) askStore(r ReadRequest, o Offsets) EvictedResult {
 
 // passEvictedEmpty serves a position after the last evicted record, as log.Log.PassEmpty would: it returns the first
 // local records, or one empty batch if no record follows.
-func (p *Partition) passEvictedEmpty(r ReadRequest, result ReadResult) ReadResult {
+func (p *Partition) passEvictedEmpty(r ConsumerRead, result ConsumerResult) ConsumerResult {
 	local := r
 	local.From = result.Offsets.LocalStart
-	switch next := p.readLocal(local, result); {
+	switch next := p.readLocal(local, result.ReadResult); {
 	case next.Code == kafka.ErrOffsetOutOfRange: // More records were evicted during the read.
 	case next.Code != kafka.ErrNone || next.Range.Source != nil || !r.MinOne:
 		return next
@@ -169,18 +138,6 @@ func (p *Partition) wakeDownloaded() {
 	}
 }
 
-// AppendBatches appends the batches of the result to dst, wherever they came from, and releases the result's range.
-func (r *ReadResult) AppendBatches(dst []byte) ([]byte, error) {
-	if r.Range.Source == nil {
-		return append(dst, r.Evicted...), nil
-	}
-	defer r.Range.Source.Release()
-	at := len(dst)
-	dst = append(dst, make([]byte, r.Range.Length)...)
-	_, err := r.Range.Source.ReadAt(dst[at:], r.Range.Position)
-	return dst, err
-}
-
 // ReadStore returns evicted batches from the offset `from` on, for a reader inside the broker. The offsets between
 // `from` and the first batch have no record. The result is one empty batch if no evicted record follows, and nil if
 // `from` is not evicted. ReadStore waits for the store.
@@ -195,11 +152,11 @@ func (p *Partition) ReadStore(ctx context.Context, from kafka.Offset, maxBytes i
 // readStoreUntil is ReadStore that fails with errStillDownloading when `stop` is closed.
 func (p *Partition) readStoreUntil(stop <-chan struct{}, from kafka.Offset, maxBytes int) ([]byte, error) {
 	for {
-		o := p.snapshot()
+		o := p.Offsets()
 		if from < o.LogStart || from >= o.LocalStart {
 			return nil, nil
 		}
-		got := p.askStore(ReadRequest{From: from, MaxBytes: maxBytes, MinOne: true}, o)
+		got := p.askStore(ConsumerRead{ReadRequest: ReadRequest{From: from, MaxBytes: maxBytes, MinOne: true}}, o)
 		switch {
 		case got.Err != nil || len(got.Batches) > 0:
 			return got.Batches, got.Err
@@ -221,7 +178,7 @@ func (p *Partition) LookUpInStore(ctx context.Context, ts kafka.Timestamp, belie
 	error) {
 	// Search the log first, so that a segment that is evicted meanwhile belongs to the search in the store.
 	local, isLocal, localErr := p.lookUpLocal(ts, believed, committed)
-	o := p.snapshot()
+	o := p.Offsets()
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {
 		return OffsetAt{}, false, code
 	}

@@ -54,9 +54,9 @@ func withEvicted(t *testing.T, localStart kafka.Offset) (*cluster, *fakeEvicted)
 	return c, store
 }
 
-func (n *node) consumeFrom(from kafka.Offset) partition.ReadResult {
-	r := n.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, FromFollower: true})
+func (n *node) consumeFrom(from kafka.Offset) partition.ConsumerResult {
+	r := n.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true,
+		CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, FromFollower: true})
 	if r.Range.Source != nil {
 		r.Range.Source.Release()
 	}
@@ -162,7 +162,8 @@ func TestEndOfEpoch_RemembersACutBelowTheLocalStart(t *testing.T) {
 		t.Errorf("a share group at offset 6 goes on at %d", at)
 	}
 	for from, diverges := range map[kafka.Offset]bool{3: false, 6: true} {
-		r := a.Read(partition.ReadRequest{From: from, CurrentEpoch: c.epoch, LastFetchedEpoch: old, Replica: kafka.NoBroker})
+		r := a.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, CurrentEpoch: c.epoch,
+			LastFetchedEpoch: old}})
 		if (r.Diverging != nil) != diverges {
 			t.Errorf("a fetch at offset %d diverges at %v", from, r.Diverging)
 		}

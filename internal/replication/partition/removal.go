@@ -63,7 +63,7 @@ func (p *Partition) afterRemoval(r pendingRemoval) {
 // empty if it holds no data records, and both results are kafka.NoOffset if this replica is not the leader. It
 // blocks on disk I/O.
 func (p *Partition) RemainingAfter(offset kafka.Offset) (from, to kafka.Offset) {
-	o := p.snapshot()
+	o := p.Offsets()
 	if !o.Leading {
 		return kafka.NoOffset, kafka.NoOffset
 	}

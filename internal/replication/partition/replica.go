@@ -98,7 +98,7 @@ type Replicated struct {
 	Told                    compaction.PeerState
 	Dates                   log.Dates
 	Blind                   isr.BlindSpot
-	// Producers is ReadResult.Producers.
+	// Producers is FollowerResult.Producers.
 	Producers []byte
 	// KeepReserve says that the leader may be taking plain records: a full disk takes none of these.
 	KeepReserve bool

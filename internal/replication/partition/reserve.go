@@ -60,10 +60,10 @@ func (x diskReserve) isNeededLocked() bool {
 	return withRoom < p.mu.term.MinISR && slices.ContainsFunc(p.mu.term.Replicas, isFull)
 }
 
-// keepReserveLocked computes ReadResult.KeepReserve, which forbids a full follower to use its disk reserve. The
+// keepReserveLocked computes FollowerResult.KeepReserve, which forbids a full follower to use its disk reserve. The
 // flag is set while the leader accepts ordinary records, or if the follower lacks committed records, because the
 // amount to copy is then unbounded.
-func (x diskReserve) keepReserveLocked(r ReadRequest) bool {
+func (x diskReserve) keepReserveLocked(r FollowerRead) bool {
 	if !slices.Contains(x.p.outward.full.list(), r.Replica) {
 		return false
 	}

@@ -357,8 +357,9 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	if !ok {
 		n.c.t.Fatalf("%s has nothing to fetch", n.name)
 	}
-	r := leader.Read(partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch,
-		Replica: n.id, ReplicaEpoch: incarnation, LogStart: at.LogStart})
+	r := leader.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20,
+		MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: incarnation,
+		LogStart: at.LogStart})
 	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
 	a.Told, a.KeepReserve, a.Producers = r.Told, r.KeepReserve, r.Producers
 	if r.Range.Source != nil {

@@ -277,8 +277,9 @@ func TestScenario_OldIncarnationSpeaksLate(t *testing.T) {
 	c.setISR() // registered again
 	d.wantHolds("m1@1")
 
-	late := partition.ReadRequest{From: end, MaxBytes: 1, CurrentEpoch: c.epoch, LastFetchedEpoch: 1, Replica: d.id, ReplicaEpoch: old}
-	if r := a.Read(late); r.Range.Source != nil {
+	late := partition.FollowerRead{ReadRequest: partition.ReadRequest{From: end, MaxBytes: 1, CurrentEpoch: c.epoch,
+		LastFetchedEpoch: 1}, Replica: d.id, ReplicaEpoch: old}
+	if r := a.ReadForFollower(late); r.Range.Source != nil {
 		r.Range.Source.Release()
 	}
 	a.ReplicaDurable(d.id, old, c.epoch, end)
@@ -431,7 +432,8 @@ func TestScenario_DivergenceMovesNoHighWatermark(t *testing.T) {
 	b.wantHigh(2)
 
 	consume := func() string {
-		r := a.Read(partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: c.epoch, LastFetchedEpoch: -1, Replica: kafka.NoBroker, FromFollower: true})
+		r := a.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20, MinOne: true,
+			CurrentEpoch: c.epoch, LastFetchedEpoch: -1}, FromFollower: true})
 		if r.Code != kafka.ErrNone || r.Range.Source == nil {
 			t.Fatalf("reading from the follower: %+v", r)
 		}
@@ -490,7 +492,8 @@ func TestScenario_LeaderLacksWhatIsCommitted(t *testing.T) {
 		if _, ok := b.FetchPosition(); ok || b.Err() == nil {
 			t.Error("it goes on")
 		}
-		r := b.Read(partition.ReadRequest{MaxBytes: 1 << 20, CurrentEpoch: c.epoch, LastFetchedEpoch: -1, Replica: kafka.NoBroker, FromFollower: true})
+		r := b.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20, CurrentEpoch: c.epoch,
+			LastFetchedEpoch: -1}, FromFollower: true})
 		if r.Code != kafka.ErrKafkaStorageError {
 			t.Errorf("a consumer is answered %+v", r)
 		}
@@ -621,7 +624,8 @@ func TestRead_AsReplica(t *testing.T) {
 		"a stranger":          {9, 2, 0, kafka.ErrUnknownLeaderEpoch},
 		"beyond the end":      {b.id, 2, 2, kafka.ErrOffsetOutOfRange},
 	} {
-		r := a.Read(partition.ReadRequest{From: w.from, MaxBytes: 1 << 20, CurrentEpoch: w.epoch, LastFetchedEpoch: -1, Replica: w.replica, ReplicaEpoch: b.epoch})
+		r := a.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: w.from, MaxBytes: 1 << 20,
+			CurrentEpoch: w.epoch, LastFetchedEpoch: -1}, Replica: w.replica, ReplicaEpoch: b.epoch})
 		if r.Code != w.want {
 			t.Errorf("%s: answered %d, want %d", name, r.Code, w.want)
 		}
@@ -710,11 +714,13 @@ func TestLookUp_WhileTheHighWatermarkLags(t *testing.T) {
 			t.Errorf("timestamp %d: %v", ts, err)
 		}
 	}
-	r := b.Read(partition.ReadRequest{From: 2, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1, Replica: kafka.NoBroker})
+	r := b.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: 2, MaxBytes: 1 << 20, CurrentEpoch: -1,
+		LastFetchedEpoch: -1}})
 	if r.Code != kafka.ErrNone || r.Range.Length != 0 {
 		t.Errorf("a consumer that has read m2 is answered %+v", r)
 	}
-	r = d.Read(partition.ReadRequest{From: 2, MaxBytes: 1 << 20, CurrentEpoch: -1, LastFetchedEpoch: -1, Replica: kafka.NoBroker, FromFollower: true})
+	r = d.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: 2, MaxBytes: 1 << 20, CurrentEpoch: -1,
+		LastFetchedEpoch: -1}, FromFollower: true})
 	if r.Code != kafka.ErrOffsetNotAvailable {
 		t.Errorf("a consumer that has read m2 and asks a follower is answered %+v", r)
 	}

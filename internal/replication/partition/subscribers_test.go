@@ -13,7 +13,7 @@ import (
 type testSubscriber struct {
 	of       *partition.Partition
 	notified partition.Change
-	answer   [3]partition.ReadResult
+	answer   [3]partition.ConsumerResult
 }
 
 // Changed implements partition.Subscriber.
@@ -23,11 +23,11 @@ func (s *testSubscriber) Changed(c partition.Change) { s.notified |= c }
 func (s *testSubscriber) Waits() bool { return false }
 
 // readAll reads as a consumer at offset 0, at the high watermark and at the log end.
-func (s *testSubscriber) readAll() (out [3]partition.ReadResult) {
+func (s *testSubscriber) readAll() (out [3]partition.ConsumerResult) {
 	o := s.of.Offsets()
 	for i, from := range []kafka.Offset{0, o.HighWatermark, o.LogEnd} {
-		r := s.of.Read(partition.ReadRequest{From: from, MaxBytes: 1 << 20, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, FromFollower: true})
+		r := s.of.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, MaxBytes: 1 << 20,
+			MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, FromFollower: true})
 		if r.Range.Source != nil {
 			r.Range.Source.Release()
 			r.Range.Source = nil

@@ -27,7 +27,7 @@ func (p *Partition) Suspend(suspended bool) {
 //   - Kafka answers a consumer that is ahead with OFFSET_OUT_OF_RANGE or an unknown epoch. The consumer then resets its
 //     position, and with auto.offset.reset=latest it skips records.
 //   - Kafka lets a consumer that has caught up wait.
-func (r ReadRequest) needsSuccessor(o Offsets) bool {
+func (r ConsumerRead) needsSuccessor(o Offsets) bool {
 	visible := o.HighWatermark
 	if r.Committed {
 		visible = o.LastStable

@@ -16,8 +16,8 @@ func TestSuspend_AConsumerThatIsAheadKeepsItsPosition(t *testing.T) {
 	c.leader.produce("only")
 	o := c.leader.Offsets()
 	read := func(from kafka.Offset, last kafka.LeaderEpoch) kafka.ErrorCode {
-		return c.leader.Read(partition.ReadRequest{From: from, MaxBytes: 100, CurrentEpoch: o.Epoch, LastFetchedEpoch: last,
-			Replica: kafka.NoBroker}).Code
+		return c.leader.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, MaxBytes: 100,
+			CurrentEpoch: o.Epoch, LastFetchedEpoch: last}}).Code
 	}
 	if code := read(o.LogEnd+1, kafka.NoLeaderEpoch); code != kafka.ErrOffsetOutOfRange {
 		t.Errorf("a leader in contact answers %v beyond its end", code)
@@ -41,9 +41,9 @@ func TestSuspend_AConsumerReadsWhatIsStoredAndThenLooksElsewhere(t *testing.T) {
 	c.leader.produce("only")
 	c.leader.flush()
 	end := c.leader.Offsets().HighWatermark
-	read := func(from kafka.Offset) partition.ReadResult {
-		r := c.leader.Read(partition.ReadRequest{From: from, MaxBytes: 100, CurrentEpoch: kafka.NoLeaderEpoch,
-			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, AwaitsNew: true})
+	read := func(from kafka.Offset) partition.ConsumerResult {
+		r := c.leader.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: from, MaxBytes: 100,
+			CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, AwaitsNew: true})
 		if r.Range.Source != nil {
 			r.Range.Source.Release()
 		}

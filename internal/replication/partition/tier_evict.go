@@ -19,7 +19,7 @@ func (t Tiered) localRetention() log.LocalRetention {
 // Due returns the end offset and the size of a leader's oldest segments that exceed the local retention and end at or
 // below the offset `below`. Both are 0 if there are none.
 func (t Tiered) Due(now kafka.Timestamp, below kafka.Offset) (end kafka.Offset, bytes int64) {
-	o := t.p.snapshot()
+	o := t.p.Offsets()
 	if !o.Leading {
 		return 0, 0
 	}

@@ -49,7 +49,7 @@ func (p *Partition) logStart() kafka.Offset {
 func (p *Partition) releasedEnd(released permit.Released) kafka.Offset {
 	end, committed := p.log.ReleasedEnd(released), released.Below(p.id, string(p.config.Load().Groups))
 	// The ages of the local segments say nothing about unread records that were evicted.
-	if o := p.snapshot(); o.LocalStart > max(o.LogStart, committed) {
+	if o := p.Offsets(); o.LocalStart > max(o.LogStart, committed) {
 		return committed
 	}
 	return end
@@ -114,7 +114,7 @@ func (t Tiered) wantStart(epoch kafka.LeaderEpoch, start kafka.Offset, byTrim bo
 // only in the store, because those have to expire first; see ExpireBelow.
 func (t Tiered) expireLocal(epoch kafka.LeaderEpoch, at kafka.Timestamp, below kafka.Offset, released permit.Released) {
 	due := t.p.log.Due(at, min(below, t.p.releasedEnd(released)))
-	if o := t.p.snapshot(); o.LocalStart <= o.LogStart && due > o.LogStart {
+	if o := t.p.Offsets(); o.LocalStart <= o.LogStart && due > o.LogStart {
 		_ = t.wantStart(epoch, due, false) // After a change of leader, the new leader applies the retention.
 	}
 }
@@ -136,7 +136,7 @@ func (t Tiered) ExpireBelow(confirmed permit.Confirmed, x Expiry, released permi
 	if t.p.planted.Plants(t.p.planted.ExpiresEvicted) {
 		x.Below = t.p.Tier().Evictable
 	}
-	o := t.p.snapshot()
+	o := t.p.Offsets()
 	start := min(x.Below, t.p.Tier().Evictable, t.p.log.Transactions().Retainable(o.HighWatermark),
 		max(x.Unheld, t.p.releasedEnd(released)))
 	if start > o.LogStart {
@@ -245,7 +245,7 @@ func (t Tiered) BeginAt(start kafka.Offset, keep func() error) error {
 	}
 	p.takeTurn()
 	defer p.endTurn()
-	if o := p.snapshot(); o.Leading || o.Following || o.LogEnd != end || p.log.LastEpoch() != epoch {
+	if o := p.Offsets(); o.Leading || o.Following || o.LogEnd != end || p.log.LastEpoch() != epoch {
 		return errNotIdle
 	}
 	if start <= end {

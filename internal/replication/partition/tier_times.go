@@ -37,7 +37,7 @@ func (t Tiered) LargestEvictedTime(o Offsets) (_ kafka.Timestamp, isKnown bool) 
 // bound is not known after the eviction, and the broker reads it from the store.
 func (t Tiered) extendEvictedTimes(end kafka.Offset) {
 	local, _, err := t.p.log.MaxTimestamp(end)
-	o := t.p.snapshot() // Records that have left the log during the search must be covered by the present bound.
+	o := t.p.Offsets() // Records that have left the log during the search must be covered by the present bound.
 	if largest, isKnown := t.LargestEvictedTime(o); isKnown && err == nil {
 		t.NoteEvictedTimes(EvictedTimes{Epoch: o.Epoch, Below: end, Largest: max(largest, local.Timestamp)})
 	}

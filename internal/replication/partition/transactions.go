@@ -80,10 +80,9 @@ func (p *Partition) lastStableLocked() kafka.Offset {
 // readTries is the maximum number of attempts for a read whose segment is replaced while it is being read.
 const readTries = 4
 
-// read serves a read_committed fetch. It reads up to the LSO and adds the aborted transactions from the same
-// segment.
-func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
-	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable && !r.Mends {
+// readForConsumer serves a read_committed consumer.
+func (t Transactions) readForConsumer(r ReadRequest, read logRead, empty ReadResult) ReadResult {
+	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable {
 		// Corruption holds the LSO back. Return an error, because clients take an empty response for the end of the
 		// partition.
 		if corruption := t.p.log.Transactions().Damage(); corruption != nil {
@@ -92,10 +91,15 @@ func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 			return empty
 		}
 		// Reload the LSO, because a repair may have just released it.
-		o.LastStable = min(t.p.snapshot().LastStable, o.HighWatermark)
+		o.LastStable = min(t.p.Offsets().LastStable, o.HighWatermark)
 	}
+	return t.read(r, read, empty)
+}
+
+// read reads up to the LSO, and adds the aborted transactions from the same segment.
+func (t Transactions) read(r ReadRequest, read logRead, empty ReadResult) ReadResult {
 	for range readTries {
-		result := t.p.readTo(empty.Offsets.LastStable, r, empty)
+		result := t.p.readTo(empty.Offsets.LastStable, r, read, empty)
 		if result.Range.Source == nil {
 			return result
 		}

@@ -70,8 +70,8 @@ func (n *node) wantStable(want kafka.Offset) {
 // wantCommitted reads from offset 0 with read_committed, and checks the end offset and the aborted transactions.
 func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 	n.c.t.Helper()
-	r := n.Read(partition.ReadRequest{MaxBytes: 1 << 20, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch,
-		Replica: kafka.NoBroker, Committed: true, FromFollower: true})
+	r := n.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{MaxBytes: 1 << 20,
+		CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, Committed: true, FromFollower: true})
 	if r.Range.Source != nil {
 		r.Range.Source.Release()
 	}

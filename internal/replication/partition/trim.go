@@ -12,7 +12,7 @@ import (
 // keys, for a mirror or a topic closed for failback, and for records that the groups in retention.groups have not
 // released.
 func (p *Partition) Trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
-	if p.config.Load().IsOnlyCompacted() && p.snapshot().Leading || p.IsMirror() || p.IsClosed() {
+	if p.config.Load().IsOnlyCompacted() && p.Offsets().Leading || p.IsMirror() || p.IsClosed() {
 		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
 	return p.trim(before, released)
@@ -54,7 +54,7 @@ func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.Erro
 }
 
 func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
-	o := p.snapshot()
+	o := p.Offsets()
 	decided := p.log.Transactions().Retainable(o.HighWatermark)
 	switch {
 	case !o.Leading:

@@ -193,8 +193,8 @@ func (w *txnChaos) read(n *node) {
 	if reader.parked != nil && !reader.parked.Done() {
 		return
 	}
-	r := n.Read(partition.ReadRequest{From: reader.from, MaxBytes: 1 << 20, CurrentEpoch: kafka.NoLeaderEpoch,
-		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true, FromFollower: true})
+	r := n.ReadForConsumer(partition.ConsumerRead{ReadRequest: partition.ReadRequest{From: reader.from, MaxBytes: 1 << 20,
+		CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}, Committed: true, FromFollower: true})
 	reader.parked = nil
 	switch {
 	case r.Code == kafka.ErrOffsetOutOfRange, r.Code == kafka.ErrNotLeaderOrFollower && reader.from < r.Offsets.LocalStart:

@@ -143,14 +143,15 @@ func (x *pair) write(size int) {
 
 // readParked evaluates the parked fetch on the leader, as the fetch session would, and applies the response to the
 // follower.
-func (x *pair) readParked() partition.ReadResult {
+func (x *pair) readParked() partition.FollowerResult {
 	x.t.Helper()
 	offer := x.offer
 	if _, matched := x.follower.Progress(); !matched { // The session offers pushes only after its first response.
 		offer.To = nil
 	}
-	got := x.leader.Read(partition.ReadRequest{From: x.asked.From, CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch,
-		LogStart: x.asked.LogStart, MaxBytes: 4 << 20, Replica: follows, ReplicaEpoch: incarnation, Push: offer})
+	got := x.leader.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: x.asked.From,
+		CurrentEpoch: x.asked.Epoch, LastFetchedEpoch: x.asked.LastEpoch, MaxBytes: 4 << 20}, LogStart: x.asked.LogStart,
+		Replica: follows, ReplicaEpoch: incarnation, Push: offer})
 	if got.Pushed {
 		return got
 	}

@@ -86,7 +86,12 @@ func (f *fetching) build() *building {
 
 // answered is what there is to say of one partition.
 type answered struct {
-	partition.ReadResult
+	partition.FollowerResult // Other readers get only a part of it.
+
+	evicted      []byte                  // of a consumer
+	evictedParts []partition.EvictedPart // of a consumer
+	lacksUpTo    kafka.Offset            // of a repair
+
 	preferred kafka.BrokerID // read there instead
 	hint      leaderHint
 	progress  kafka.ErrorCode // of a follower: why its progress was not taken
@@ -118,25 +123,12 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 	out := answered{preferred: kafka.NoBroker, hint: noHint, progress: f.refused[w.Key.ID]}
 	part, code := f.find(w)
 	if out.Code = code; code == kafka.ErrNone {
-		again := f.mends()
 		var hears *subscription
 		if s != nil {
 			hears = f.session.subscribe(s, part, f.reader.isReplica())
-			again = again || s.AsksAgain()
 		}
-		read := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
-			CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch, Committed: f.committed(),
-			Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart, FromFollower: f.fromFollower(),
-			Again: again, Mends: f.mends(), Consumer: f.evicted, MayDefer: !f.reader.isReplica(), AwaitsNew: !isBroker(f.request.Conn)}
-		if out.preferred = f.preferredReadReplica(part, w); out.preferred != kafka.NoBroker {
-			read.MaxBytes, read.MinOne = 0, false
-		}
-		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
-			last := s.LastAnswer()
-			read.Push = partition.PushOffer{To: f.pusher, Compacted: f.q.TakesCompactedPushes, ReapableOnAll: last.Everywhere,
-				CleanTarget: last.Wanted}
-		}
-		if out.ReadResult = part.Read(read); out.Pushed {
+		f.read(b, part, w, s, &out)
+		if out.Pushed {
 			hears.pushed.Store(true)
 		}
 		if out.Suspended {
@@ -144,13 +136,8 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		}
 		f.redirectToLeader(part, w, &out)
 		if out.Range.Hollow && f.failsWithoutRecord() {
-			if out.Range.Source != nil {
-				out.Range.Source.Release()
-			}
-			out.Range, out.Evicted = log.Range{Base: out.Range.End, End: out.Range.End}, nil
-		}
-		if out.Downloading != nil {
-			f.downloads = append(f.downloads, out.Downloading)
+			out.Range.Release()
+			out.Range, out.evicted = log.Range{Base: out.Range.End, End: out.Range.End}, nil
 		}
 	} else {
 		f.redirectFromNonReplica(w, &out)
@@ -162,6 +149,38 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		out.hint = b.hints.byKey(w.Key)
 	}
 	return out
+}
+
+// read reads the partition into `out`, with the method for this kind of reader.
+func (f *fetching) read(b *building, part *partition.Partition, w session.Want, s *session.Partition, out *answered) {
+	r := partition.ReadRequest{From: w.From, MaxBytes: min(w.MaxBytes, b.left), MinOne: b.takesAny(),
+		CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch}
+	out.preferred = f.preferredReadReplica(part, w)
+	if out.preferred != kafka.NoBroker {
+		r.MaxBytes, r.MinOne = 0, false
+	}
+	again := s != nil && s.AsksAgain()
+	switch {
+	case f.reader.isReplica():
+		fetch := partition.FollowerRead{ReadRequest: r, Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart,
+			Again: again}
+		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
+			last := s.LastAnswer()
+			fetch.Push = partition.PushOffer{To: f.pusher, Compacted: f.q.TakesCompactedPushes, ReapableOnAll: last.Everywhere,
+				CleanTarget: last.Wanted}
+		}
+		out.FollowerResult = part.ReadForFollower(fetch)
+	case f.mends():
+		out.CopyResult, out.lacksUpTo = part.ReadForRepair(partition.CopyRead{ReadRequest: r, Committed: f.committed(),
+			FromFollower: f.fromFollower()})
+	default:
+		got := part.ReadForConsumer(partition.ConsumerRead{ReadRequest: r, Committed: f.committed(), FromFollower: f.fromFollower(),
+			AwaitsNew: true, Again: again, MayDefer: true, Consumer: f.evicted})
+		out.ReadResult, out.evicted, out.evictedParts = got.ReadResult, got.Evicted, got.EvictedParts
+		if got.Downloading != nil {
+			f.downloads = append(f.downloads, got.Downloading)
+		}
+	}
 }
 
 // add encodes one partition unless the session's client knows all of it.
@@ -297,7 +316,7 @@ func (b *building) partition(f *fetching, w session.Want, res answered) {
 	if b.version >= 11 {
 		b.i32(int32(res.preferred))
 	}
-	b.records(res.ReadResult, f.request.Conn.sealed)
+	b.records(&res, f.request.Conn.sealed)
 	if b.flexible() {
 		b.partitionTags(res)
 	}
@@ -323,7 +342,7 @@ func (b *building) aborted(committed bool, list []log.Aborted) {
 }
 
 // records places the batches of one partition. An encrypted connection gathers ranges itself, so none is copied for it.
-func (b *building) records(res partition.ReadResult, sealed bool) {
+func (b *building) records(res *answered, sealed bool) {
 	n := int(res.Range.Length)
 	if b.flexible() {
 		b.uv(n + 1)
@@ -331,8 +350,8 @@ func (b *building) records(res partition.ReadResult, sealed bool) {
 		b.i32(int32(n))
 	}
 	if res.Range.Source == nil {
-		b.reply.Append(res.Evicted) // At most one empty batch.
-		for _, part := range res.EvictedParts {
+		b.reply.Append(res.evicted) // At most one empty batch.
+		for _, part := range res.evictedParts {
 			b.reply.placeEvicted(part)
 			b.hasEvicted = true
 		}
@@ -359,7 +378,7 @@ func (b *building) records(res partition.ReadResult, sealed bool) {
 func (b *building) partitionTags(res answered) {
 	n := 0
 	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone,
-		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0,
+		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.lacksUpTo != 0,
 		len(res.Producers) > 0} {
 		if has {
 			n++
@@ -408,10 +427,10 @@ func (b *building) partitionTags(res answered) {
 		b.i64(int64(res.Blind.RanUntil))
 		b.uv(0)
 	}
-	if res.LacksUpTo != 0 {
+	if res.lacksUpTo != 0 {
 		b.uv(lacksTag)
 		b.uv(8)
-		b.i64(int64(res.LacksUpTo))
+		b.i64(int64(res.lacksUpTo))
 	}
 	if n := len(res.Producers); n > 0 {
 		length := binary.AppendUvarint(nil, uint64(n+1))
@@ -421,7 +440,7 @@ func (b *building) partitionTags(res answered) {
 	}
 }
 
-// The tags of partition.ReadResult's KeepReserve, Dates, Blind, LacksUpTo and Producers.
+// The tags of answered's KeepReserve, Dates, Blind, lacksUpTo and Producers.
 const (
 	keepReserveTag = 102
 	datesTag       = 103

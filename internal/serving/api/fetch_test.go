@@ -47,7 +47,9 @@ func TestFetch_HandEncodingIsWhatTheCodecReads(t *testing.T) {
 				for _, o := range list {
 					k := session.KeyOf(version, o.name, [16]byte{o.id}, o.part)
 					b.enterTopic(k)
-					b.partition(f, session.Want{Key: k}, answered{ReadResult: o.res, preferred: kafka.NoBroker, hint: noHint})
+					out := answered{preferred: kafka.NoBroker, hint: noHint}
+					out.ReadResult = o.res
+					b.partition(f, session.Want{Key: k}, out)
 				}
 				reply := b.seal(f)
 				var got wire.FetchResponse
@@ -82,7 +84,8 @@ func TestFetch_HandEncodingIsWhatTheCodecReads(t *testing.T) {
 
 // A follower that is behind the log start begins anew there: it has to hear where.
 func TestFetch_AFollowerHearsWhereTheLogStarts(t *testing.T) {
-	out := answered{ReadResult: partition.ReadResult{Code: kafka.ErrOffsetOutOfRange, Offsets: partition.Offsets{LogStart: 3}}, preferred: kafka.NoBroker, hint: noHint}
+	out := answered{preferred: kafka.NoBroker, hint: noHint}
+	out.Code, out.Offsets.LogStart = kafka.ErrOffsetOutOfRange, 3
 	for replica, want := range map[kafka.BrokerID]int64{kafka.NoBroker: -1, 2: 3} {
 		f := &fetching{q: wire.NewFetchRequest(), request: Request{Conn: &Conn{},
 			Header: wire.RequestHeader{Key: wire.KeyFetch, Version: 18}}}

@@ -30,6 +30,25 @@ type Range struct {
 	transactional bool // a batch may belong to a transaction
 }
 
+// AppendAndRelease appends the bytes of the range to dst, and releases its Source, which must be set.
+func (r *Range) AppendAndRelease(dst []byte) ([]byte, error) {
+	defer r.Source.Release()
+	at := len(dst)
+	dst = append(dst, make([]byte, r.Length)...)
+	n, err := r.Source.ReadAt(dst[at:], r.Position)
+	if n < int(r.Length) {
+		return dst[:at], err
+	}
+	return dst, nil
+}
+
+// Release releases the range's Source, if it has one.
+func (r *Range) Release() {
+	if r.Source != nil {
+		r.Source.Release()
+	}
+}
+
 // readRequest holds the arguments of Read or ReadDeferred.
 type readRequest struct {
 	from, upTo       kafka.Offset

@@ -1,0 +1,154 @@
+package partition
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/log"
+)
+
+// FollowerRead is a follower's fetch. Its position counts as the follower's progress if it matches the log.
+type FollowerRead struct {
+	ReadRequest
+	Replica      kafka.BrokerID
+	ReplicaEpoch kafka.BrokerEpoch
+	LogStart     kafka.Offset // The follower's log starts here.
+	Again        bool         // The follower has got these records before, so they are verified first.
+	Push         PushOffer    // It is set if the follower takes pushes, and its session subscribes and was answered in this epoch.
+}
+
+// FollowerResult is the leader's answer to a FollowerRead.
+type FollowerResult struct {
+	CopyResult
+	Pushed      bool // There is nothing to say, because pushes deliver everything. Subscribers hear when that ends.
+	Urgent      bool // The follower is to get this answer now, whatever it has been told before.
+	KeepReserve bool // The follower's disk is full, and it must not copy these records into its reserve.
+	Blind       isr.BlindSpot
+	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
+	// state below the local log start. With records, it has the original checksums of compacted batches.
+	Producers []byte
+	standing  electability
+	orphaned  kafka.Offset // see reaping
+}
+
+// ReadForFollower serves a follower's fetch and adds the leader's compaction state, which the follower needs in
+// order to detect missed tombstones.
+func (p *Partition) ReadForFollower(r FollowerRead) (result FollowerResult) {
+	state := p.readBetweenCompactions(&result.Range, func() { result = p.readAsReplica(r) })
+	state.Reaped = max(state.Reaped, result.orphaned)
+	switch {
+	case result.Code != kafka.ErrNone || state.SupersedeEnd == 0 || result.standing == electable:
+	case result.standing == perhapsElectable && r.From < state.Reaped:
+		result.Range.Release()
+		result.Range = log.Range{}
+	default:
+		result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = state.SupersedeEnd, state.Reaped, state.ReapCount
+	}
+	if result.Range.Length > 0 {
+		result.Producers = p.log.CompactedChecksums(result.Range.Base, result.Range.End)
+	}
+	result.Dates = p.log.Ages().Of(result.Range)
+	p.countRead(result.Code)
+	return result
+}
+
+// readAsReplica answers a follower: to the end of the log, durable or not, so that
+// its transfer and the flush here overlap.
+func (p *Partition) readAsReplica(r FollowerRead) FollowerResult {
+	var a after
+	now := p.clock.Now()
+	p.mu.Lock()
+	turn := Pushes{p}.fetchedLocked(r, &a)
+	if turn == isPushed {
+		p.mu.Unlock()
+		return FollowerResult{Pushed: true}
+	}
+	result := p.matchLocked(r, now, &a)
+	matched := result.Code == kafka.ErrNone && result.Diverging == nil
+	mayPush := matched && turn == serveFetch && Pushes{p}.mayBeginLocked(r, now)
+	begun := mayPush && Pushes{p}.beginLocked(r, nil, r.From)
+	throttle := p.sendThrottleLocked(r.Replica)
+	r.Again = r.Again || slices.Contains(p.mu.sent, sentTo{r.Replica, r.From})
+	result.KeepReserve = matched && diskReserve{p}.keepReserveLocked(r)
+	result.Blind = p.mu.blind
+	p.release(&a)
+	if begun {
+		return FollowerResult{Pushed: true}
+	}
+	result.Urgent = turn != serveFetch
+	if !matched || turn == staleFetch {
+		return result
+	}
+	if mayPush {
+		return Pushes{p}.beginWith(r, p.readForReplica(r, result), now)
+	}
+	if throttle == nil {
+		return p.readForReplica(r, result)
+	}
+	room, _ := throttle.room()
+	if room == 0 {
+		return result
+	}
+	r.MaxBytes = int(min(int64(r.MaxBytes), room))
+	result = p.readForReplica(r, result)
+	throttle.take(result.Range.Length)
+	return result
+}
+
+// matchLocked compares a follower's position with the log, and notes it where it
+// matches.
+func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result FollowerResult) {
+	result.Code = p.checkReplicaLocked(r.Replica, r.CurrentEpoch)
+	switch {
+	case result.Code != kafka.ErrNone:
+	case r.From < p.log.Start():
+		// Before any comparison: of what was deleted nothing is known any more, and
+		// the follower begins anew where the log starts.
+		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r.ReadRequest)
+	default:
+		end, diverges := isr.Diverges(history{p.log}, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From})
+		switch {
+		case diverges:
+			result.Diverging = new(end)
+		case r.From > p.log.End():
+			result.Code = kafka.ErrOffsetOutOfRange
+		default:
+			p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
+		}
+	}
+	result.Offsets = p.offsetsLocked()
+	result.Offsets.LogStart = result.Offsets.LocalStart // Followers copy only the local log.
+	if result.Code == kafka.ErrNone {
+		p.noteFollowerFetchLocked(r, &result)
+	}
+	result.More = p.mu.role == leads && p.mu.lead.IsBackingOff(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
+	return result
+}
+
+// sentTo is the first offset of the records that the leader last sent to a follower. A follower that
+// fetches the same offset again could not use those records, so the leader verifies them and triggers a repair if
+// they are corrupt. The fetch session cannot track this, because a follower removes a partition from its session
+// after an error.
+type sentTo struct {
+	replica kafka.BrokerID
+	from    kafka.Offset
+}
+
+// readForReplica serves a follower's fetch up to the log end offset, and records the offset from which records were
+// sent.
+func (p *Partition) readForReplica(r FollowerRead, result FollowerResult) FollowerResult {
+	read := p.log.Read
+	if r.Again {
+		read = p.log.ReadVerified
+	}
+	result.ReadResult = p.readTo(result.Offsets.LogEnd, r.ReadRequest, read, result.ReadResult)
+	if result.Range.Length > 0 && !p.planted.ResendsUnverified {
+		p.mu.Lock()
+		others := slices.DeleteFunc(p.mu.sent, func(x sentTo) bool { return x.replica == r.Replica })
+		p.mu.sent = append(others, sentTo{r.Replica, r.From})
+		p.mu.Unlock()
+	}
+	return result
+}
