@@ -33,6 +33,8 @@ type missingRecords struct {
 	Schemas string `json:"schemas,omitempty"`
 	// Backup says what the newest restore point has; empty: the cluster has no archive.
 	Backup string `json:"backup,omitempty"`
+
+	kind int8 // kind is the response's field Missing, such as wire.MissingEvicted.
 }
 
 // undecidedChoices are the values of --undecided.
@@ -57,7 +59,7 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 		return err
 	}
 	r.Transactions, r.Schemas = lossOfTransactions(ctx, adm, topic), lossOfSchemas(topic)
-	if !strings.Contains(r.Missing, archivecall.EvictedOffsets) {
+	if r.kind == wire.MissingLocal { // A restore cannot bring back evicted records that the archive itself has lost.
 		r.Backup = a.backupOf(ctx, t, o.partition)
 	}
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
@@ -104,7 +106,26 @@ func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leade
 		code = kerr.ElectionNotNeeded.Code
 	}
 	r := missingRecords{Topic: topic, Partition: o.partition, Leader: leader, Missing: message, Executed: o.execute, Cluster: a.Target}
+	r.kind = missingKind(reply.(*kmsg.ElectLeadersResponse), message)
 	return r, goOnRefused(r, kerr.ErrorForCode(code))
+}
+
+// missingKind returns the response's field Missing. An older broker sends only the message, so its phrases decide then.
+func missingKind(reply *kmsg.ElectLeadersResponse, message string) (kind int8) {
+	reply.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.MissingTag && len(value) == 1 {
+			kind = int8(value[0])
+		}
+	})
+	switch {
+	case kind != 0:
+		return kind
+	case strings.Contains(message, archivecall.NoneGivenUp):
+		return wire.MissingEvictedKept
+	case strings.Contains(message, archivecall.EvictedOffsets):
+		return wire.MissingEvicted
+	}
+	return wire.MissingLocal
 }
 
 // giveUpReplicas carries --without out. The leader is asked, so that it knows of it when the next request comes.
@@ -135,7 +156,7 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 func (r missingRecords) text() string {
 	where := fmt.Sprintf("Partition %d of %s on %s", r.Partition, r.Topic, r.Cluster)
 	unread := "Damage that no reader and no scrub has met yet is not listed.\n" + r.howToLook() + ".\n"
-	if r.Executed && strings.Contains(r.Missing, archivecall.NoneGivenUp) {
+	if r.Executed && r.kind == wire.MissingEvictedKept {
 		return fmt.Sprintf("%s, led by broker %d, was missing %s.\n\n%s", where, r.Leader, r.Missing, unread)
 	}
 	if r.Executed {

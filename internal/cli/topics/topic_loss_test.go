@@ -4,8 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/protocol/wire"
 )
 
 func TestExpiryText_SaysHowFarAnEstimateBySizeCanBeOff(t *testing.T) {
@@ -19,8 +22,33 @@ func TestExpiryText_SaysHowFarAnEstimateBySizeCanBeOff(t *testing.T) {
 }
 
 func TestRecover_ReportsNoLossIfEveryRecordSurvived(t *testing.T) {
-	r := missingRecords{Executed: true, Missing: "evicted offsets 0 to 999; " + archivecall.NoneGivenUp}
+	r := missingRecords{Executed: true, Missing: "evicted offsets 0 to 999; " + archivecall.NoneGivenUp, kind: wire.MissingEvictedKept}
 	if got := r.text(); strings.Contains(got, "continues without") || !strings.Contains(got, archivecall.NoneGivenUp) {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestMissingKind_ReadsTheMessageOnlyOfAnOlderBroker(t *testing.T) {
+	for _, x := range []struct {
+		sent    int8
+		message string
+		want    int8
+	}{
+		{wire.MissingLocal, "offsets 0 to 9 (/evicted offsets/0.log is corrupt)", wire.MissingLocal},
+		{wire.MissingEvicted, "in other words", wire.MissingEvicted},
+		{wire.MissingEvictedKept, "in other words", wire.MissingEvictedKept},
+		{0, "offsets 0 to 9", wire.MissingLocal},
+		{0, "evicted offsets 0 to 999", wire.MissingEvicted},
+		{0, "evicted offsets 0 to 999; none of these evicted records had to be given up", wire.MissingEvictedKept},
+	} {
+		sent := wire.NewElectLeadersResponse()
+		sent.Missing = x.sent
+		reply := &kmsg.ElectLeadersResponse{Version: 2}
+		if err := reply.ReadFrom(sent.Append(nil, 2)); err != nil {
+			t.Fatal(err)
+		}
+		if got := missingKind(reply, x.message); got != x.want {
+			t.Errorf("kind for the field %d and the message %q = %d, want %d", x.sent, x.message, got, x.want)
+		}
 	}
 }

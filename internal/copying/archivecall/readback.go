@@ -123,12 +123,14 @@ type ReadBackStatus struct {
 	Lost      []PartitionError `json:"lost,omitzero"`
 }
 
-// EvictedOffsets is part of every description of a lost object. `topic recover` looks for these words, because it must
-// not advise a restore of records that the archive itself has lost.
-const EvictedOffsets = "evicted offsets"
-
-// NoneGivenUp follows the description of lost objects if `topic recover` has put no gap in their place.
-const NoneGivenUp = "none of these evicted records had to be given up"
+// The `topic recover` of older versions looks for these phrases in a broker's message, and so does today's if the broker
+// is older. They must not change.
+const (
+	// EvictedOffsets is part of every description of a lost object.
+	EvictedOffsets = "evicted offsets"
+	// NoneGivenUp follows the description of lost objects if `topic recover` has put no gap in their place.
+	NoneGivenUp = "none of these evicted records had to be given up"
+)
 
 // ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
 // take as long as its interval.

@@ -115,8 +115,9 @@ func addLostObjects(image *meta.Image, r *archivecall.ReadBackStatus) {
 }
 
 // GoOn is the part of `topic recover` for evicted records. It says which of them are lost, or "" if none are known to
-// be. If `do` is true, the partition goes on without those records.
-func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error) {
+// be. If `do` is true, the partition goes on without those records, and isKept reports that none had to be given up.
+func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (
+	text string, isKept bool, err error) {
 	image := s.o.Quorum.Image()
 	lost := image.LostObjectsOf(id)
 	var texts []string
@@ -126,25 +127,25 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 	if more := len(lost) - lostNamedMax; more > 0 {
 		texts = append(texts, fmt.Sprintf("the records of %d more objects", more))
 	}
-	text := strings.Join(texts, ", ")
+	text = strings.Join(texts, ", ")
 	caveat := ""
 	if !decision.IncludeFailing && slices.ContainsFunc(lost, mayBeIntact) {
 		caveat = "; " + failingAdvice
 	}
 	if len(lost) == 0 || !do {
-		return text + caveat, nil
+		return text + caveat, false, nil
 	}
 	// A manifest or page may owe its cause to a chunk that is readable by now. Only the repair finds that out, and it
 	// keeps what still fails.
 	for _, f := range lost {
 		if f.IsChunk() && mayBeIntact(f) && !decision.IncludeFailing {
-			return "", notGivenUp(image, f)
+			return "", false, notGivenUp(image, f)
 		}
 	}
 	s.failingConsents.set(image, id, decision.IncludeFailing)
 	command := controller.GiveUpEvicted{Claim: controller.ClaimOf(image.Archive()), ID: id, By: decision.By, Reason: decision.Reason}
 	if err := s.submit(ctx, command); err != nil {
-		return "", fmt.Errorf("give up %s: %w", text, err)
+		return "", false, fmt.Errorf("give up %s: %w", text, err)
 	}
 	s.uploader.change(id, func(c *uploadState) { c.retryAt = time.Time{} })
 	clock.Signal(s.uploader.kick)
@@ -152,20 +153,20 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 	defer cancel()
 	for slices.ContainsFunc(s.o.Quorum.Image().LostObjectsOf(id), (*meta.DamagedObject).IsGivenUp) {
 		if !s.wait(ctx, giveUpPause, nil) {
-			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then" + caveat, nil
+			return text + ", as soon as it has saved what is intact; `holdfast archive status` names them until then" + caveat, false, nil
 		}
 	}
 	before := image.LastIncident()
 	image = s.o.Quorum.Image()
 	for _, old := range lost {
 		if f := image.DamagedObject(old.DamageKey); f != nil && image.IsLost(f) {
-			return "", notGivenUp(image, f)
+			return "", false, notGivenUp(image, f)
 		}
 	}
 	if !mayHaveGaps(image.Losses(), before, lost) {
-		return text + "; " + archivecall.NoneGivenUp, nil
+		return text + "; " + archivecall.NoneGivenUp, true, nil
 	}
-	return text + "; what was intact is kept, and `holdfast loss list` has the offsets that were given up", nil
+	return text + "; what was intact is kept, and `holdfast loss list` has the offsets that were given up", false, nil
 }
 
 // mayHaveGaps reports whether the loss ledger may list records of the objects as given up. Every such entry after the

@@ -66,6 +66,7 @@ var ownMembers = map[string]ownMember{
 	"ElectLeadersRequest.AcceptLosses": {AcceptLossesTag, 0},
 	"ElectLeadersRequest.AcceptReason": {AcceptReasonTag, 0},
 	"ElectLeadersResponse.Message":     {MessageTag, 0},
+	"ElectLeadersResponse.Missing":     {MissingTag, 0},
 
 	"IncrementalAlterConfigsRequestResource.RemoveNow": {RemoveNowTag, 0},
 

@@ -26,6 +26,17 @@ const UndecidedTag = 10_001
 // IncludeFailingTag is the tag that holds ForcedElection.IncludeFailing, if that is set.
 const IncludeFailingTag = 10_002
 
+// MissingTag is the tagged field Missing of the response to an ElectionGoOn. Older brokers do not send it.
+const MissingTag = 111
+
+// The values of Missing say which kinds of records the response's message describes.
+const (
+	MissingLocal   int8 = 1 // MissingLocal means that none of them are evicted.
+	MissingEvicted int8 = 2 // MissingEvicted means that some of them are evicted.
+	// MissingEvictedKept is MissingEvicted if the partition has continued without giving up any evicted record.
+	MissingEvictedKept int8 = 3
+)
+
 // What an operator chooses for transactions whose markers may be among lost records.
 const (
 	UndecidedAbort  int8 = 1

@@ -164,6 +164,7 @@ type ElectLeadersResponse struct {
 	Message        string // tag 110
 	ThrottleMillis int32
 	ErrorCode      int16 // since version 1
+	Missing        int8  // tag 111
 }
 
 // NewElectLeadersResponse returns the defaults.
@@ -225,6 +226,9 @@ func (v *ElectLeadersResponse) decode(r *bin.Reader, version int16, flex bool) {
 		case 110:
 			v.Message = r.String(flex)
 			r.CloseTag(rest)
+		case 111:
+			v.Missing = r.Int8()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -248,11 +252,21 @@ func (v *ElectLeadersResponse) append(dst []byte, version int16, flex bool) []by
 	if hasMessage {
 		n++
 	}
+	hasMissing := v.Missing != 0
+	if hasMissing {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasMessage {
 		dst = append(dst, 110)
 		mark := len(dst)
 		dst = bin.AppendString(dst, v.Message, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasMissing {
+		dst = append(dst, 111)
+		mark := len(dst)
+		dst = bin.AppendInt8(dst, v.Missing)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

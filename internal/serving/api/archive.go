@@ -22,7 +22,7 @@ import (
 type Archiver interface {
 	Handle(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) archivecall.Reply
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
-	GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error)
+	GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (text string, isKept bool, err error)
 }
 
 // callArchive handles a backup or restore call. Every call except the preview of expiring restore points requires

@@ -38,7 +38,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		if f.IncludeFailing {
 			decision.IncludeFailing, detail = true, "include-failing "+detail
 		}
-		what, err := a.goOnInBothTiers(ctx, id, decision, !f.ValidateOnly)
+		what, missing, err := a.goOnInBothTiers(ctx, id, decision, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
 		case errors.Is(err, broker.ErrNothingMissing):
@@ -54,31 +54,40 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		}
 		answer := electionRefused(q, code, what)
 		answer.ErrorCode = int16(kafka.ErrNone)
+		if err == nil {
+			answer.Missing = missing
+		}
 		return answer
 	})
 }
 
 // goOnInBothTiers goes on without the records that the replicas lack, and then without evicted records that the store
-// has lost.
-func (a *API) goOnInBothTiers(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error) {
-	what, err := a.goOnUnlessKept(ctx, id, decision, do)
+// has lost. Unless it fails, `missing` is the response's field Missing.
+func (a *API) goOnInBothTiers(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (
+	what string, missing int8, err error) {
+	what, err = a.goOnUnlessKept(ctx, id, decision, do)
 	if a.o.Archiver == nil || err != nil && !errors.Is(err, broker.ErrNothingMissing) {
-		return what, err
+		return what, wire.MissingLocal, err
 	}
 	if len(a.o.Quorum.Image().LostObjectsOf(id)) > 0 && do {
 		if why := a.giveUpRefusal(ctx, id); why != "" {
-			return "", fmt.Errorf("%s: %w", why, kafka.ErrPolicyViolation)
+			return "", 0, fmt.Errorf("%s: %w", why, kafka.ErrPolicyViolation)
 		}
 	}
-	switch evicted, failed := a.o.Archiver.GoOn(ctx, id, decision, do); {
-	case failed != nil && err == nil:
-		return "", fmt.Errorf("the partition goes on without %s, but the second step has failed: %w", what, failed)
-	case failed != nil || evicted != "" && err != nil:
-		return evicted, failed
-	case evicted != "":
-		return what + ", and " + evicted, nil
+	evicted, isKept, failed := a.o.Archiver.GoOn(ctx, id, decision, do)
+	missing = wire.MissingEvicted
+	if isKept {
+		missing = wire.MissingEvictedKept
 	}
-	return what, err
+	switch {
+	case failed != nil && err == nil:
+		return "", 0, fmt.Errorf("the partition goes on without %s, but the second step has failed: %w", what, failed)
+	case failed != nil || evicted != "" && err != nil:
+		return evicted, missing, failed
+	case evicted != "":
+		return what + ", and " + evicted, missing, nil
+	}
+	return what, wire.MissingLocal, err
 }
 
 // goOnUnlessKept is Broker.GoOn, which knows only of replicas. A partition that lacks nothing is told so first.

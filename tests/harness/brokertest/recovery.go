@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -86,7 +87,27 @@ func forceElection(t *testing.T, c *kgo.Client, topic string, e wire.ForcedElect
 		t.Fatal(err)
 	}
 	p := reply.(*kmsg.ElectLeadersResponse).Topics[0].Partitions[0]
+	if p.ErrorCode == 0 {
+		checkMissing(t, reply, *p.ErrorMessage)
+	}
 	return fmt.Sprintf("%d %s", p.ErrorCode, *p.ErrorMessage)
+}
+
+// checkMissing checks that the response's field Missing agrees with the phrases that older commands look for.
+func checkMissing(t *testing.T, reply kmsg.Response, message string) {
+	t.Helper()
+	want := wire.MissingLocal
+	switch {
+	case strings.Contains(message, "none of these evicted records had to be given up"):
+		want = wire.MissingEvictedKept
+	case strings.Contains(message, "evicted offsets"):
+		want = wire.MissingEvicted
+	}
+	var got wire.ElectLeadersResponse
+	err := got.Decode(reply.AppendTo(nil), reply.GetVersion())
+	if err != nil || got.Missing != want {
+		t.Errorf("Missing beside the message %q = %d (%v), want %d", message, got.Missing, err, want)
+	}
 }
 
 // RecoverFailing is like RecoverTopic with --include-failing.
