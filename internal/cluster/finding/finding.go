@@ -24,6 +24,8 @@ type Finding struct {
 	Kind *Kind  `json:"code"`
 	Text string `json:"text"`          // Text says what was found, without a final full stop.
 	Why  string `json:"why,omitempty"` // Why is the evidence, if Text names only the effect.
+	// LostIf is the single event, such as "host a is lost", by which the finding says that records can be lost.
+	LostIf string `json:"-"`
 	// Fix describes manual steps, with commands in backticks. They come before the Commands.
 	Fix      string   `json:"cure"`
 	Commands []string `json:"commands,omitempty"`

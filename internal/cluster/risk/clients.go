@@ -42,7 +42,8 @@ func settingFindings(t *Topic, how ackMode) (list []finding.Finding) {
 			Commands: []string{alterCommand(t.Name, "durability", "fsync")}}))
 	}
 	if how.leaderOnly && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return len(p.Replicas) > 1 }) {
-		f := finding.WeakAcks.With(finding.Finding{Text: "records acknowledged with acks=1 are lost if their leader stops",
+		const event = "their leader stops"
+		f := finding.WeakAcks.With(finding.Finding{Text: "records acknowledged with acks=1 are lost if " + event, LostIf: event,
 			Why:      "with acks.policy=" + t.AcksPolicy + " the leader answers before its followers have the record",
 			Commands: []string{alterCommand(t.Name, "acks.policy", "upgrade")}})
 		if who := clientsWithAcks(t.Writers, 1); who != "" {

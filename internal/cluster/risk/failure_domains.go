@@ -96,8 +96,8 @@ func exposures(f Failure, level finding.Severity, places []failureDomain) (list 
 	return list
 }
 
-// describeWorst returns a sentence that describes the effect of the worst exposures in `list`, and their level.
-func describeWorst(list []exposure) (what string, level finding.Severity) {
+// describeWorst returns a finding without a kind that has the effect of the worst exposures in `list`, and their level.
+func describeWorst(list []exposure) finding.Finding {
 	worst := slices.MaxFunc(list, func(a, b exposure) int { return a.rank() - b.rank() })
 	var ids []kafka.BrokerID
 	var names []string
@@ -116,13 +116,14 @@ func describeWorst(list []exposure) (what string, level finding.Severity) {
 		names = slices.Insert(names, 0, brokers(sorted(ids), "or"))
 	}
 	who := joinNames(names, "or")
-	switch {
-	case worst.level == finding.CanStop:
-		return "writes stop if " + who + " goes down", finding.CanStop
-	case worst.later:
-		return "acknowledged records are lost if " + who + " is lost while no replica elsewhere is in sync", finding.CanLose
+	if worst.level == finding.CanStop {
+		return finding.Finding{Severity: finding.CanStop, Text: "writes stop if " + who + " goes down"}
 	}
-	return "acknowledged records are lost if " + who + " is lost", finding.CanLose
+	event := who + " is lost"
+	if worst.later {
+		event += " while no replica elsewhere is in sync"
+	}
+	return finding.Finding{Severity: finding.CanLose, Text: "acknowledged records are lost if " + event, LostIf: event}
 }
 
 // rank orders exposures by severity: stopped writes, then a loss that requires replicas to fall out of sync first,

@@ -42,13 +42,13 @@ func (a *assessment) explainBrokenLink(ids []kafka.BrokerID) (why, advice string
 // voterLinkFinding returns the finding for a broken link that leaves the voters with no majority, or with a
 // majority that one failure would end.
 func (a *assessment) voterLinkFinding(f Failure, up []kafka.BrokerID) finding.Finding {
-	found := finding.BrokenLink.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped",
-		Commands: []string{awaitHealth}})
+	found := finding.Finding{Severity: finding.Stopped, Text: "writes are stopped"}
 	if f.Count > 0 {
-		found.Text, found.Severity = describeWorst(exposures(f, finding.CanStop, a.domains))
+		found = describeWorst(exposures(f, finding.CanStop, a.domains))
 	}
 	found.Why, found.Fix = a.explainBrokenLink(up)
-	return found
+	found.Commands = []string{awaitHealth}
+	return finding.BrokenLink.With(found)
 }
 
 // encryptionFindings names the members that have a connection with the legacy channel.

@@ -110,7 +110,7 @@ func addWeaknesses(list []weakPartitions, more []weakness, p Partition) []weakPa
 func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
 	f := x.cause.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped"})
 	if !x.stopped {
-		f.Text, f.Severity = describeWorst(x.exposures)
+		f = x.cause.With(describeWorst(x.exposures))
 	}
 	if len(x.partitions) < len(t.Partitions) {
 		for _, p := range x.partitions {
@@ -241,8 +241,9 @@ func (m members) tempDirFindings(t *Topic) []finding.Finding {
 	if !slices.ContainsFunc(t.Partitions, isExposed) {
 		return nil
 	}
+	const event = "the machines boot together"
 	return []finding.Finding{
-		finding.TemporaryDirs.With(finding.Finding{Text: "acknowledged records can be lost if the machines boot together",
+		finding.TemporaryDirs.With(finding.Finding{Text: "acknowledged records can be lost if " + event, LostIf: event,
 			Why: "log.dirs is a temporary directory, in memory or without a volume on " +
 				brokers(m.where(func(x Member) bool { return x.Temporary }), "and"),
 			Fix: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"})}
@@ -250,8 +251,9 @@ func (m members) tempDirFindings(t *Topic) []finding.Finding {
 
 // singleDomainFinding returns the finding for a host or rack that contains the whole cluster.
 func singleDomainFinding(p failureDomain) finding.Finding {
-	what, level := describeWorst([]exposure{{level: finding.CanLose, cause: p.cause, name: p.name}})
-	return p.cause.With(finding.Finding{Severity: level, Text: what, Subject: p.name,
-		Why: fmt.Sprintf("all %d brokers share this %s", len(p.members), domainNoun(p.cause)),
-		Fix: fmt.Sprintf("for records that matter, spread the brokers over three %ss", domainNoun(p.cause))})
+	f := describeWorst([]exposure{{level: finding.CanLose, cause: p.cause, name: p.name}})
+	f.Subject = p.name
+	f.Why = fmt.Sprintf("all %d brokers share this %s", len(p.members), domainNoun(p.cause))
+	f.Fix = fmt.Sprintf("for records that matter, spread the brokers over three %ss", domainNoun(p.cause))
+	return p.cause.With(f)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/units"
@@ -79,12 +78,7 @@ func (t *TopicReport) OneEvent() string {
 	if t.Level != finding.CanLose || len(t.Loses) > 0 && t.Loses[0].Count == 1 {
 		return ""
 	}
-	worst := t.Findings[0]
-	if worst.Kind == finding.PageCache {
-		return ""
-	}
-	_, event, _ := strings.Cut(worst.Text, " lost if ")
-	return event
+	return t.Findings[0].LostIf
 }
 
 // Report is the risk assessment of a cluster.

@@ -51,9 +51,8 @@ func (a *assessment) assessVoters(noController bool) {
 	if len(exposed) == 0 || len(a.members) == 1 { // A single-broker cluster already gets a finding for having only one replica.
 		return
 	}
-	var f finding.Finding
 	rule := fmt.Sprintf("%d of the %d controllers that vote must run", need, len(voters))
-	f.Text, f.Severity = describeWorst(exposed)
+	f := describeWorst(exposed)
 	switch {
 	case len(down) > 0:
 		why, advice := a.members.whyDown(down)
