@@ -76,6 +76,8 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 		return nil, err
 	}
 	switch code := kafka.ErrorCode(answer.ErrorCode); {
+	case code == kafka.ErrUnsupportedVersion && answer.ErrorMessage != nil:
+		return nil, admin.UnknownRouteError(*answer.ErrorMessage)
 	case code != kafka.ErrNone && answer.ErrorMessage != nil:
 		return nil, errors.New(*answer.ErrorMessage)
 	case code != kafka.ErrNone:

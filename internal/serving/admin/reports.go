@@ -3,10 +3,12 @@ package admin
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
 
@@ -61,6 +63,16 @@ func reportRoutes(o Options) *http.ServeMux {
 	return mux
 }
 
+// UnknownRouteError is the message of a broker that does not have a route. The message begins with "status 404", because
+// older commands look for those words.
+type UnknownRouteError string
+
+// Error implements error.
+func (e UnknownRouteError) Error() string { return string(e) }
+
+// Unwrap returns the error code of the response.
+func (UnknownRouteError) Unwrap() error { return kafka.ErrUnsupportedVersion }
+
 // Get returns the response body of a GET request for the route, which may include a query.
 func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, route, nil)
@@ -75,10 +87,14 @@ func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
 	defer func() { <-r.slots }()
 	got := responseBuffer{header: http.Header{}, status: http.StatusOK}
 	r.routes.ServeHTTP(&got, q)
-	if got.status != http.StatusOK {
-		return nil, fmt.Errorf("status %d: %s", got.status, strings.TrimSpace(got.String()))
+	if got.status == http.StatusOK {
+		return got.Bytes(), nil
 	}
-	return got.Bytes(), nil
+	text := fmt.Sprintf("status %d: %s", got.status, strings.TrimSpace(got.String()))
+	if got.status == http.StatusNotFound {
+		return nil, UnknownRouteError(text)
+	}
+	return nil, errors.New(text)
 }
 
 // responseBuffer is an http.ResponseWriter that stores the response in memory.

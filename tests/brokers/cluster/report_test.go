@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 )
 
@@ -37,6 +39,12 @@ func TestReport_EveryMemberAnswersThroughAnyBroker(t *testing.T) {
 		for _, route := range []string{"/metrics", "/debug/pprof/", "/v1/../debug/pprof/", "/v1/none", "/v1/%", "handshake"} {
 			if body, err := brokertest.ReportOf(t, via, 2, route); err == nil {
 				t.Errorf("%s is answered: %s", route, body)
+			}
+		}
+		for member := range kafka.BrokerID(2) { // The first member answers itself, and relays the answer of the second.
+			_, err := brokertest.ReportOf(t, via, member+1, "/v1/none")
+			if !errors.Is(err, kerr.UnsupportedVersion) {
+				t.Errorf("an unknown route of member %d = %v, want UNSUPPORTED_VERSION", member+1, err)
 			}
 		}
 		if _, err := brokertest.ReportOf(t, via, 9, "/v1/status"); err != kerr.BrokerIDNotRegistered {
