@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/node"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -109,7 +110,8 @@ func TestServer_ErrorsSayWhatToDo(t *testing.T) {
 		says string
 	}{
 		{syscall.EADDRINUSE, "selects other ports"},
-		{fmt.Errorf("listen on 127.0.0.1:9644 for metrics and health: %w", syscall.EADDRINUSE), "--admin-listen HOST:PORT selects another port"},
+		{&node.ListenError{Setting: "admin.listen", Err: syscall.EADDRINUSE}, "--admin-listen HOST:PORT selects another port"},
+		{&node.ListenError{Setting: "schema.registry.listen", Err: syscall.EADDRINUSE}, "--set schema.registry.listen=HOST:PORT"},
 		{fmt.Errorf("write /d/meta.properties: %w", vfs.ErrNoSpace), "every file in that directory is needed"},
 		{os.ErrPermission, "choose another directory with --data-dir"},
 		{errors.New("locked by another process"), "locked by another process"},

@@ -44,8 +44,8 @@ func check(s Sources, env []string) []Finding {
 	refused := refusals(err)
 	idle := map[string]string{}
 	for _, w := range warnings {
-		if why, ok := strings.CutPrefix(w.Text, WithoutEffect); ok {
-			idle[w.Key] = why
+		if w.NoEffect != "" {
+			idle[w.Key] = w.NoEffect
 		}
 	}
 	last := map[string]int{}
@@ -112,8 +112,8 @@ func besideSettings(refused map[string]*ValueError, warnings []Warning) (list []
 			continue
 		}
 		f := Finding{Verdict: VerdictAccepted, Key: w.Key, Text: w.Text}
-		if why, idle := strings.CutPrefix(w.Text, WithoutEffect); idle || strings.HasSuffix(why, ignoredSuffix) {
-			f.Verdict, f.Text = VerdictIgnored, why
+		if w.NoEffect != "" || w.isIgnored {
+			f.Verdict, f.Text = VerdictIgnored, cmp.Or(w.NoEffect, w.Text)
 		}
 		list = append(list, f)
 	}
@@ -147,7 +147,7 @@ func judge(s Setting) Finding {
 		f.Text = cmp.Or(f.Text, s.Remark())
 	case Ignored:
 		f.Verdict = VerdictIgnored
-		f.Text = strings.TrimPrefix(c.Warning, WithoutEffect)
+		f.Text = cmp.Or(c.noEffect, c.Warning)
 		if CapWarning(s.Key, s.Value) != "" {
 			f.Verdict = VerdictAccepted
 		}

@@ -92,7 +92,7 @@ func (x *script) applyLegacyAddress(w rawSettings) {
 		x.set("advertised.listeners", plaintextAt(host, cmp.Or(w["advertised.port"].Value, port)), set.Origin)
 	}
 	if x.variables["HOSTNAME_COMMAND"] != "" && x.settings.static["advertised.listeners"] == "" {
-		x.warn("HOSTNAME_COMMAND", "no command is run here; set KAFKA_ADVERTISED_HOST_NAME to its result"+ignoredSuffix)
+		x.warnIgnored("HOSTNAME_COMMAND", "no command is run here; set KAFKA_ADVERTISED_HOST_NAME to its result")
 	}
 }
 

@@ -151,9 +151,8 @@ func dropUnusable(static, origins map[string]string) (warnings []Warning) {
 			instead = "the largest applies: " + static[k.Name]
 		}
 		// The warning does not quote the value, because the value may be a secret from a config provider.
-		warnings = append(warnings, Warning{Key: k.Name, Origin: origins[k.Name],
-			Text: fmt.Sprintf("%sthe value is not valid (%s), so %s", WithoutEffect,
-				strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), instead)})
+		why := fmt.Sprintf("the value is not valid (%s), so %s", strings.TrimSuffix(k.Type.String()+", "+k.Rule.Text, ", "), instead)
+		warnings = append(warnings, noEffect(k.Name, origins[k.Name], why))
 	}
 	return warnings
 }

@@ -32,6 +32,15 @@ type Sources struct {
 // Warning is something that the operator should know and that stops nothing.
 type Warning struct {
 	Key, Origin, Text string
+	// NoEffect is the reason in Text if the setting does nothing here. A broker logs all such settings in one line.
+	NoEffect string
+	// isIgnored marks an ignored variable that is important enough for a log line of its own.
+	isIgnored bool
+}
+
+// noEffect returns the warning that a setting does nothing here.
+func noEffect(key, origin, why string) Warning {
+	return Warning{Key: key, Origin: origin, Text: WithoutEffect + why, NoEffect: why}
 }
 
 // String is origin, key and text.
@@ -111,11 +120,11 @@ func merge(s Sources) (static map[string]string, warnings []Warning, origins map
 		for _, set := range source {
 			c := Classify(set)
 			if by, ok := lost[set.Key]; ok {
-				c.Warning = outrankedText(by)
+				c.Warning, c.noEffect = outrankedText(by), ""
 			}
 			if c.Warning != "" && !warned[set.Key] {
 				warned[set.Key] = true
-				warnings = append(warnings, Warning{Key: set.Key, Origin: set.Origin, Text: c.Warning})
+				warnings = append(warnings, Warning{Key: set.Key, Origin: set.Origin, Text: c.Warning, NoEffect: c.noEffect})
 			}
 			if c.Fate == Accepted || (c.Fate == Ignored && c.Known) || isListenerLimitKey(set.Key) {
 				static[set.Key], origins[set.Key] = set.Value, set.Origin
@@ -145,6 +154,7 @@ type Classified struct {
 	Sensitive bool
 	Warning   string // empty for accepted ones
 	Nearest   string // of an unknown one; may be empty
+	noEffect  string // see Warning.NoEffect
 }
 
 // WithoutEffect begins the warnings of settings that are known and do nothing here.
@@ -199,11 +209,12 @@ func Classify(s Setting) Classified {
 		if k.Ignored == "" {
 			return Classified{Known: true, Sensitive: k.Sensitive}
 		}
-		return Classified{Fate: Ignored, Known: true, Sensitive: k.Sensitive, Warning: WithoutEffect + k.Ignored}
+		return Classified{Fate: Ignored, Known: true, Sensitive: k.Sensitive, Warning: WithoutEffect + k.Ignored, noEffect: k.Ignored}
 	}
 	for _, f := range families {
 		if strings.HasPrefix(s.Key, f.prefix) {
-			return Classified{Fate: Ignored, Sensitive: f.sensitive || soundsSecret(s.Key), Warning: WithoutEffect + f.ignored}
+			return Classified{Fate: Ignored, Sensitive: f.sensitive || soundsSecret(s.Key), Warning: WithoutEffect + f.ignored,
+				noEffect: f.ignored}
 		}
 	}
 	c := Classified{Fate: Unknown, Sensitive: true, Warning: "unknown setting, ignored"}

@@ -160,9 +160,18 @@ func (x *script) refuse(key, cause string) {
 	}
 }
 
-func (x *script) warn(key, text string) {
-	if !slices.ContainsFunc(x.warnings, func(w Warning) bool { return w.Key == key }) {
-		x.warnings = append(x.warnings, Warning{Key: key, Origin: x.origins[key], Text: text})
+func (x *script) warn(key, text string) { x.addWarning(Warning{Key: key, Text: text}) }
+
+// warnIgnored warns about an ignored variable that is important enough for a log line of its own.
+func (x *script) warnIgnored(key, why string) {
+	x.addWarning(Warning{Key: key, Text: why + ignoredSuffix, isIgnored: true})
+}
+
+// addWarning adds the warning, unless its key has one already.
+func (x *script) addWarning(w Warning) {
+	if !slices.ContainsFunc(x.warnings, func(other Warning) bool { return other.Key == w.Key }) {
+		w.Origin = x.origins[w.Key]
+		x.warnings = append(x.warnings, w)
 	}
 }
 
@@ -183,8 +192,7 @@ func (x *script) deriveClusterID() {
 	}
 }
 
-// ignoredSuffix ends the warning about an ignored variable or setting that is important enough for a separate log
-// line.
+// ignoredSuffix ends the warning about an ignored variable or setting.
 const ignoredSuffix = "; ignored"
 
 // warnUnused adds a warning for each startup script variable that is set but was never read.
@@ -196,16 +204,15 @@ func (x *script) warnUnused() {
 		why := ""
 		switch {
 		case strings.HasSuffix(name, "_COMMAND"):
-			x.warn(name, "no command is run here; set "+strings.TrimSuffix(name, "_COMMAND")+" to its result"+ignoredSuffix)
+			x.warnIgnored(name, "no command is run here; set "+strings.TrimSuffix(name, "_COMMAND")+" to its result")
 		case strings.HasPrefix(name, "KAFKA_CLIENT_USERS"):
-			x.warn(name, "nobody has to log in, because no listener has the protocol SASL_PLAINTEXT or SASL_SSL with PLAIN or SCRAM"+
-				ignoredSuffix)
+			x.warnIgnored(name, "nobody has to log in, because no listener has the protocol SASL_PLAINTEXT or SASL_SSL with PLAIN or SCRAM")
 		case name == "KAFKA_ENABLE_KRAFT" || name == "KAFKA_CLIENT_LISTENER_NAME":
 			why = noJVM
 		case strings.HasPrefix(name, "KAFKA_CONTROLLER_") || strings.HasPrefix(name, "KAFKA_INTER_BROKER_"):
 			why = ownSecret
 		}
-		x.warn(name, WithoutEffect+cmp.Or(why, "no listener needs it"))
+		x.addWarning(noEffect(name, "", cmp.Or(why, "no listener needs it")))
 	}
 }
 

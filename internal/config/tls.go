@@ -162,7 +162,7 @@ func (l layers) unusedListenerSettings(origins map[string]string) (warnings []Wa
 			read, why = false, "listeners and mechanisms are written in lower case here: "+clip(strings.ToLower(name))
 		}
 		if !read {
-			warnings = append(warnings, Warning{Key: name, Origin: origins[name], Text: WithoutEffect + why})
+			warnings = append(warnings, noEffect(name, origins[name], why))
 		}
 	}
 	return warnings

@@ -23,6 +23,21 @@ const (
 	metricsPortPause = 100 * time.Millisecond
 )
 
+// ListenError means that a broker could not open one of its HTTP listeners.
+type ListenError struct {
+	Setting          string // Setting is the key of the setting with the listener's address.
+	Address, Purpose string
+	Err              error
+}
+
+// Error implements error.
+func (e *ListenError) Error() string {
+	return fmt.Sprintf("listen on %s for %s (%s): %v", e.Address, e.Purpose, e.Setting, e.Err)
+}
+
+// Unwrap returns the cause.
+func (e *ListenError) Unwrap() error { return e.Err }
+
 // openAdmin opens the door of health and metrics. It may be called again.
 func (n *Node) openAdmin(ctx context.Context) error {
 	if n.o.Config.AdminListen == "" || n.admin != nil {
@@ -30,7 +45,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 	}
 	l, err := n.listenAdmin(ctx)
 	if err != nil {
-		return fmt.Errorf("listen on %s for metrics and health (admin.listen): %w", n.o.Config.AdminListen, err)
+		return &ListenError{Setting: "admin.listen", Purpose: "metrics and health", Address: n.o.Config.AdminListen, Err: err}
 	}
 	n.adminAt = l.Addr().String()
 	l = withTLS(l, &n.adminDoor)

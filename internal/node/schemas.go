@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"time"
@@ -51,7 +50,7 @@ func (n *Node) listenSchemas(background context.Context) (err error) {
 	}
 	l, err := n.o.Env.Net.Listen(c.Listen)
 	if err != nil {
-		return fmt.Errorf("listen on %s for the schema registry (%s): %w", c.Listen, config.SchemasListenKey, err)
+		return &ListenError{Setting: config.SchemasListenKey, Purpose: "the schema registry", Address: c.Listen, Err: err}
 	}
 	listener.Listener = withTLS(l, listener)
 	return nil

@@ -218,7 +218,7 @@ func holdsBroker(path string) bool {
 func sayWarnings(logger *slog.Logger, warnings []config.Warning) {
 	var without []string
 	for _, w := range warnings {
-		if strings.HasPrefix(w.Text, config.WithoutEffect) {
+		if w.NoEffect != "" {
 			without = append(without, w.Key)
 			continue
 		}
@@ -401,13 +401,14 @@ const repeatWithin = time.Second
 // explainStart adds what to do to an error of a start.
 func (a *app) explainStart(b *config.Broker, err error) error {
 	err = fmt.Errorf("start the broker: %w", err)
+	listener, isHTTP := errors.AsType[*node.ListenError](err)
 	switch {
 	case errors.Is(err, vfs.ErrLocked):
 		return failure.WithFix(fmt.Errorf("%s is in use by %s", b.DataDir, locks.HolderText(b.DataDir)),
 			"Only one broker can use a directory. Stop the other one, or choose another directory with --data-dir DIR (and other ports with --listeners and --admin-listen).")
-	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), "for metrics"):
+	case errors.Is(err, syscall.EADDRINUSE) && isHTTP && listener.Setting == "admin.listen":
 		return failure.WithFix(err, "Another program, perhaps a broker, is already listening there. --admin-listen HOST:PORT selects another port for metrics.")
-	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), config.SchemasListenKey):
+	case errors.Is(err, syscall.EADDRINUSE) && isHTTP && listener.Setting == config.SchemasListenKey:
 		return failure.WithFix(err, "Another program is already listening there. --set %s=HOST:PORT selects another port.",
 			config.SchemasListenKey)
 	case errors.Is(err, syscall.EADDRINUSE):
