@@ -326,6 +326,7 @@ func refusal(r *kgo.Record, err error, reason string) string {
 			shell.Holdfast("topic describe", display.Clean(r.Topic)))
 	case errors.Is(err, kerr.PolicyViolation):
 		return fmt.Sprintf("%s See `%s`.", text, shell.Holdfast("topic describe", display.Clean(r.Topic)))
+	// A Produce response, also of an older broker or of Kafka, says only in its message why a record is invalid.
 	case errors.Is(err, kerr.InvalidRecord) && strings.Contains(reason, "schema id"):
 		return text + " Use --encode."
 	case errors.Is(err, kerr.InvalidRecord) && strings.Contains(reason, "ompacted"):
