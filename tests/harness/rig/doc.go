@@ -42,6 +42,7 @@
 //	settings.go  the variables, results, NOT SHOWN
 //	binary.go    building the broker once
 //	release.go   building a release with `make dist`
+//	install.go   installing other people's clients once
 //	process.go   one child process
 //	broker.go    a broker as a child process: command line, readiness, ports
 //	kafka.go     Apache Kafka's jars, fetched once, and its tools

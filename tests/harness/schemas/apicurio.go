@@ -35,7 +35,7 @@ func startApicurio(tb testing.TB, flags ...string) string {
 	if err != nil {
 		rig.Missing(tb, "apicurio", err.Error())
 	}
-	dir, err := install("apicurio",
+	dir, err := rig.Install("apicurio",
 		[]string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=io.apicurio:" + app + ":" + ApicurioVersion + ":tar.gz:all",
 			"-DoutputDirectory=."},
 		[]string{"tar", "xzf", app + "-" + ApicurioVersion + "-all.tar.gz"})

@@ -16,7 +16,7 @@ func ApacheAvro(tb testing.TB) string {
 		"com.fasterxml.jackson.core:jackson-annotations:2.20"} {
 		commands = append(commands, []string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=" + artifact, "-DoutputDirectory=."})
 	}
-	dir, err := install("avro", commands...)
+	dir, err := rig.Install("avro", commands...)
 	if err != nil {
 		rig.Missing(tb, "avro", err.Error())
 	}

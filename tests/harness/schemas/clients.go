@@ -11,7 +11,7 @@ import (
 // Confluent and KafkaJS.
 func NodeModules(tb testing.TB) string {
 	tb.Helper()
-	dir, err := install("node", []string{"npm", "install", "--prefix=.", "--ignore-scripts", "--no-audit",
+	dir, err := rig.Install("node", []string{"npm", "install", "--prefix=.", "--ignore-scripts", "--no-audit",
 		"@confluentinc/schemaregistry@1.10.1", "@kafkajs/confluent-schema-registry@4.1.0", "typescript@5.9.3", "@types/node@20"})
 	if err != nil {
 		rig.Missing(tb, "serializers", err.Error())
@@ -27,7 +27,7 @@ func Flink(tb testing.TB) string {
 		"org.slf4j:slf4j-api:2.0.17"} {
 		commands = append(commands, []string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=" + artifact, "-DoutputDirectory=."})
 	}
-	dir, err := install("flink", commands...)
+	dir, err := rig.Install("flink", commands...)
 	if err != nil {
 		rig.Missing(tb, "serializers", err.Error())
 	}

@@ -19,7 +19,7 @@ const ClientVersion = "2.16.2"
 // Python returns a command that runs a Python interpreter with Confluent's serializers and protoc installed.
 func Python(ctx context.Context, tb testing.TB, args ...string) *exec.Cmd {
 	tb.Helper()
-	dir, err := install("serializers", []string{"python3", "-m", "venv", "venv"},
+	dir, err := rig.Install("serializers", []string{"python3", "-m", "venv", "venv"},
 		[]string{"venv/bin/python", "-m", "pip", "install", "-q", "confluent-kafka[avro,json,protobuf]==" + ClientVersion,
 			"grpcio-tools==1.86.1"})
 	if err != nil {

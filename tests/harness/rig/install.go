@@ -1,4 +1,4 @@
-package schemas
+package rig
 
 import (
 	"crypto/sha256"
@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// install runs the commands once per machine, in a cache directory whose name includes a hash of the commands. It
+// Install runs the commands once per machine, in a cache directory whose name includes a hash of the commands. It
 // returns that directory.
-func install(name string, commands ...[]string) (string, error) {
+func Install(name string, commands ...[]string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
