@@ -43,7 +43,7 @@ func (n *Node) loginOptions(ctx context.Context) (loginsvc.Options, error) {
 		}
 	}
 	return loginsvc.Options{Rand: n.o.Env.Rand, Key: key, StaticUsers: written,
-		Kerberos:  func(listener, host string) login.Exchange { return n.acceptors[listener].Exchange(host) },
+		Kerberos:  func(listener string) login.Exchange { return n.acceptors[listener].Exchange() },
 		TokenKeys: func(listener string) loginsvc.TokenKeys { return all[listener] }}, nil
 }
 

@@ -29,7 +29,8 @@ func checkKeytabs(b *config.Broker, settings []config.Setting) (found []config.F
 		f.Verdict = config.VerdictAccepted
 		f.Text = fmt.Sprintf("listener %s accepts tickets for %s", l.Name, strings.Join(principals, ", "))
 		if wanted := acceptor.PrincipalOf(l.Advertised.Host); !slices.Contains(principals, wanted) {
-			f.Text += fmt.Sprintf(", but not for its advertised host; add %s to the keytab, or change advertised.listeners", wanted)
+			f.Text += fmt.Sprintf(". None of these names its advertised host; add %s to the keytab unless it is an alias of one, "+
+				"or change advertised.listeners", wanted)
 		}
 		found = append(found, f)
 	}

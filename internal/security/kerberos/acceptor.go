@@ -63,7 +63,7 @@ func (a *Acceptor) PrincipalOf(host string) string {
 	return principal{[]string{a.o.Settings.Service, strings.ToLower(host)}, a.realm}.String()
 }
 
-// Principals returns the sorted principals for which the listener accepts tickets.
+// Principals returns the sorted principals whose keys the listener has.
 func (a *Acceptor) Principals() (names []string) {
 	for _, e := range *a.keys.Load() {
 		names = append(names, e.owner.String())

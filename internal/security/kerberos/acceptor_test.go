@@ -26,7 +26,7 @@ import (
 	"holdfast/tests/harness/logtest"
 )
 
-const alice, clientHost = "alice@EXAMPLE.COM", "192.0.2.1"
+const alice = "alice@EXAMPLE.COM"
 
 var brokerKey = kerberostest.KeyOf("kafka/broker@EXAMPLE.COM")
 
@@ -53,7 +53,7 @@ func acceptorWith(t testing.TB, keys ...kerberostest.Key) *Acceptor {
 
 // outcome sends the messages of one login, and returns the principal or the reason for the refusal.
 func outcome(a *Acceptor, tokens ...[]byte) string {
-	x := a.Exchange(clientHost)
+	x := a.Exchange()
 	for _, token := range tokens {
 		if _, done, err := x.Step(token); err != nil {
 			return err.Error()
@@ -101,17 +101,17 @@ func TestAcceptor_ChecksEveryPartOfALogin(t *testing.T) {
 			{"postdated", "for another 5m1s", func(l *parts) { l.Content.StartTime = now.Add(tooFar) }},
 			{"issued in the future", "for another 5m1s", func(l *parts) { l.Content.AuthTime = now.Add(tooFar) }},
 			{"invalid", "marked as invalid", func(l *parts) { types.SetFlag(&l.Content.Flags, flags.Invalid) }},
-			{"own address", accepted, func(l *parts) { l.Content.CAddr = only(clientHost) }},
-			{"another address", "other addresses", func(l *parts) { l.Content.CAddr = only("192.0.2.2") }},
+			{"an address, as behind NAT", accepted, func(l *parts) { l.Content.CAddr = only("192.0.2.2") }},
 			{"slow clock", "by 5m1s", func(l *parts) { l.Authenticator.CTime = now.Add(-tooFar) }},
 			{"fast clock", "by 5m1s", func(l *parts) { l.Authenticator.CTime = now.Add(tooFar) }},
 			{"claimed realm", "not the ticket's client", func(l *parts) { l.Content.CRealm = "OTHER.COM" }},
 			{"claimed name", "not the ticket's client", func(l *parts) { l.Authenticator.CName.NameString = []string{"root"} }},
 			{"foreign client", "no rule applies", func(l *parts) { *l = kerberostest.NewLogin("alice@OTHER.COM", brokerKey, now) }},
 			{"another protocol", "not made for GSSAPI", func(l *parts) { l.Authenticator.Cksum.CksumType = 16 }},
-			{"own principal", accepted, func(l *parts) { l.Choice += alice }},
-			{"own user", accepted, func(l *parts) { l.Choice += "alice" }},
-			{"another user", `authorization id "root"`, func(l *parts) { l.Choice += "root" }},
+			{"authorization id of Java", accepted, func(l *parts) { l.Choice += alice }},
+			{"authorization id of the Python clients", accepted, func(l *parts) { l.Choice += "kafka@broker" }},
+			{"authorization id with a zero byte", accepted, func(l *parts) { l.Choice += alice + "\x00" }},
+			{"authorization id of another user", accepted, func(l *parts) { l.Choice += "root" }},
 			{"security layer", "not offered", func(l *parts) { l.Choice = "\x04\x00\x10\x00" }},
 			{"short choice", "malformed", func(l *parts) { l.Choice = "\x01" }},
 		} {
@@ -136,6 +136,44 @@ func TestAcceptor_ChecksEveryPartOfALogin(t *testing.T) {
 	})
 }
 
+// The name on a ticket is not encrypted, so it must select no key of another service, and must skip no check.
+func TestAcceptor_TriesEveryKeyOfItsServiceAndNoOther(t *testing.T) {
+	type parts = kerberostest.Login
+	capitals, rc4 := kerberostest.KeyOf("kafka/SECOND@EXAMPLE.COM"), kerberostest.Key{Principal: brokerKey.Principal, Version: 1, Type: 23}
+	ofHost, ofRealm := kerberostest.KeyOf("host/broker@EXAMPLE.COM"), kerberostest.KeyOf("kafka/broker@OTHER.COM")
+	a, now := acceptorWith(t, brokerKey, capitals, rc4, ofHost, ofRealm), time.Now().UTC()
+	for _, c := range []struct {
+		what, name, want string
+		change           func(*parts)
+	}{
+		{"an alias", "kafka/balancer", "User:alice", func(*parts) {}},
+		{"a host in capitals", "kafka/second", "User:alice", func(l *parts) { l.Service = capitals }},
+		{"another host's key", "kafka/broker", "User:alice", func(l *parts) { l.Service = capitals }},
+		{"another service with the same key", "host/broker", "serves kafka/*@EXAMPLE.COM", func(*parts) {}},
+		{"another service's key", "kafka/broker", "does not decrypt the ticket", func(l *parts) { l.Service = ofHost }},
+		{"another service's key and an alias", "kafka/balancer", "not in the keytab", func(l *parts) { l.Service = ofHost }},
+		{"another realm's key", "kafka/balancer", "not in the keytab", func(l *parts) { l.Service = ofRealm }},
+		{"a weak key", "kafka/balancer", "encryption type 23 (RC4)", func(l *parts) { l.Service = rc4 }},
+		{"expired", "kafka/balancer", "the ticket expired", func(l *parts) { l.Content.EndTime = now.Add(-time.Hour) }},
+		{"no rule", "kafka/balancer", "no rule applies", func(l *parts) {
+			*l = kerberostest.NewLogin("alice@OTHER.COM", brokerKey, now)
+			l.Choice += alice
+		}},
+	} {
+		l := kerberostest.NewLogin(alice, brokerKey, now)
+		c.change(&l)
+		ticket := l.Ticket()
+		ticket.Realm, ticket.SName.NameString = "EXAMPLE.COM", strings.Split(c.name, "/")
+		wantText(t, c.what, outcome(a, l.FirstWith(ticket), l.Last()), c.want)
+	}
+
+	l := kerberostest.NewLogin(alice, brokerKey, now)
+	request := kerberostest.Must(messages.NewAPReq(l.Ticket(), l.Content.Key, l.Authenticator))
+	wantText(t, "first use", outcome(a, kerberostest.Token(request), l.Last()), "User:alice")
+	request.Ticket.SName.NameString = []string{"kafka", "balancer"}
+	wantText(t, "a replay under an alias", outcome(a, kerberostest.Token(request), l.Last()), "is a replay")
+}
+
 func TestAcceptor_AuthenticatesItselfWithEveryAESType(t *testing.T) {
 	for _, encryption := range aesTypes {
 		key := kerberostest.Key{Principal: brokerKey.Principal, Version: 1, Type: encryption}
@@ -143,7 +181,7 @@ func TestAcceptor_AuthenticatesItselfWithEveryAESType(t *testing.T) {
 		l.Mutual = true
 		wantText(t, "login", outcome(a, l.First(), nil, l.Last()), "User:alice")
 		wantText(t, "skipped step", outcome(a, l.First(), l.Last()), "not empty")
-		token, _, err := a.Exchange(clientHost).Step(l.First())
+		token, _, err := a.Exchange().Step(l.First())
 		_, encoded, _ := bytes.Cut(token, []byte(replyPrefix))
 		var reply messages.APRep
 		if err := errors.Join(err, reply.Unmarshal(encoded)); err != nil {
@@ -167,7 +205,7 @@ func TestAcceptor_RefusesAReplayForAsLongAsItsTimeIsValid(t *testing.T) {
 			for range 10 {
 				time.Sleep(time.Minute)
 				wantText(t, "another authenticator with the same time", outcome(a, l.First(), l.Last()), "User:alice")
-				_, _, err := a.Exchange(clientHost).Step(first)
+				_, _, err := a.Exchange().Step(first)
 				if refused, ok := errors.AsType[*login.RefusedError](err); !ok || !refused.Replayed {
 					t.Fatalf("a replay got %v", err)
 				}

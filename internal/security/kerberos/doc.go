@@ -23,6 +23,7 @@
 //	replays.go           the authenticators that a broker has seen
 //	initiator.go         the client's steps of a login, and its tickets
 //	credentials.go       the client's keytab or ticket cache
+//	hostname.go          the canonical name of a broker
 //	kdc.go               requests to a KDC
 //	token.go             the tokens of GSSAPI (RFC 4121)
 //	keytab.go            principals and keytabs

@@ -29,7 +29,6 @@ var errReplay = errors.New("the login is a replay: this broker has already accep
 //  3. The client confirms that with a signed message, which gets no reply.
 type exchange struct {
 	acceptor *Acceptor
-	host     string
 	next     func(message []byte) (reply []byte, err error) // next is nil when the login has ended.
 
 	client   string // the full principal in the ticket
@@ -38,9 +37,9 @@ type exchange struct {
 	sequence int64
 }
 
-// Exchange starts the login of a client at the IP address `host`.
-func (a *Acceptor) Exchange(host string) login.Exchange {
-	x := &exchange{acceptor: a, host: host}
+// Exchange starts the login of a client.
+func (a *Acceptor) Exchange() login.Exchange {
+	x := &exchange{acceptor: a}
 	x.next = x.acceptTicket
 	return x
 }
@@ -100,7 +99,7 @@ func (x *exchange) authenticate(request *messages.APReq) (sessionKey types.Encry
 	}
 	client, now := principal{ticket.CName.NameString, ticket.CRealm}, a.o.Clock.Now()
 	x.client = client.String()
-	if err := checkTicket(ticket, x.host, now); err != nil {
+	if err := checkTicket(ticket, now); err != nil {
 		return sessionKey, err
 	}
 	if request.DecryptAuthenticator(ticket.Key) != nil {
@@ -140,15 +139,12 @@ func (x *exchange) offer(message []byte) ([]byte, error) {
 	return fromBroker.wrap(x.key, x.sequence)
 }
 
+// acceptChoice ignores the authorization id in the client's last message, as Kafka does. The user comes from the ticket,
+// and some clients send the broker's name as that id.
 func (x *exchange) acceptChoice(token []byte) ([]byte, error) {
-	layers, actAs, err := fromClient.unwrap(x.key, token)
-	switch {
-	case err != nil:
-		return nil, err
-	case layers != noSecurityLayer[0]:
-		return nil, errors.New("the client chose a security layer that was not offered; use SASL_SSL for encryption")
-	case actAs != "" && actAs != x.client && actAs != x.user:
-		return nil, fmt.Errorf("the authorization id %.200q is not the client's own name", actAs)
+	layers, err := fromClient.unwrap(x.key, token)
+	if err == nil && layers != noSecurityLayer[0] {
+		err = errors.New("the client chose a security layer that was not offered; use SASL_SSL for encryption")
 	}
-	return nil, nil
+	return nil, err
 }

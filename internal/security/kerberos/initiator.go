@@ -6,11 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strings"
+	"net"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/chksumtype"
+	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -39,6 +40,7 @@ type Login struct {
 type Initiator struct {
 	env   env.Env
 	login Login
+	dns   resolver
 
 	turn    chan struct{} // turn holds one element while a login uses the fields below.
 	kdc     kdcClient
@@ -59,7 +61,8 @@ func NewInitiator(e env.Env, getenv func(string) string, l Login) (*Initiator, e
 		return nil, err
 	}
 	l.Cache = cmp.Or(l.Cache, getenv("KRB5CCNAME"))
-	i := &Initiator{env: e, login: l, turn: make(chan struct{}, 1), kdc: kdcClient{env: e, conf: conf}, tickets: map[string]hostTicket{}}
+	i := &Initiator{env: e, login: l, dns: net.DefaultResolver, turn: make(chan struct{}, 1), kdc: kdcClient{env: e, conf: conf},
+		tickets: map[string]hostTicket{}}
 	if l.Keytab != "" {
 		_, err = i.readKeys()
 	}
@@ -67,14 +70,14 @@ func NewInitiator(e env.Env, getenv func(string) string, l Login) (*Initiator, e
 }
 
 // Begin returns the first message of a login at the broker with the given host name.
-func (i *Initiator) Begin(ctx context.Context, host string) (Session, []byte, error) {
-	c, err := i.ticket(ctx, strings.ToLower(strings.TrimSuffix(host, ".")))
+func (i *Initiator) Begin(ctx context.Context, host string) (*Session, []byte, error) {
+	c, err := i.ticket(ctx, principalHost(host))
 	if err != nil {
-		return Session{}, nil, err
+		return nil, nil, err
 	}
 	authenticator, err := types.NewAuthenticator(c.client.realm, c.client.name())
 	if err != nil {
-		return Session{}, nil, err
+		return nil, nil, err
 	}
 	// The checksum field holds the length of the channel bindings, 16 zeros for none, and the flags (RFC 4121, 4.1.1).
 	authenticator.Cksum = types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: []byte{0: 16, 20: gssapi.ContextFlagInteg, 23: 0}}
@@ -86,7 +89,7 @@ func (i *Initiator) Begin(ctx context.Context, host string) (Session, []byte, er
 		}
 		return err
 	})
-	return Session{c.key, authenticator.SeqNumber}, contextToken(requestPrefix, encoded), err
+	return &Session{key: c.key, sequence: authenticator.SeqNumber}, contextToken(requestPrefix, encoded), err
 }
 
 // ticket returns a ticket for a broker. While the KDC gives no new one, the last one is used until it expires.
@@ -120,12 +123,32 @@ func (i *Initiator) ticket(ctx context.Context, host string) (credential, error)
 	return t.credential, t.err
 }
 
-// fetch gets a new ticket for a broker, whose realm must be the client's or trust it directly.
+// fetch gets a new ticket for a broker. If the KDC does not know the host, it asks again with the host's canonical name.
 func (i *Initiator) fetch(ctx context.Context, host string) (credential, error) {
-	c, err := i.grantingTicket(ctx)
+	granting, err := i.grantingTicket(ctx)
 	if err != nil {
 		return credential{}, err
 	}
+	c, err := i.brokerTicket(ctx, host, granting)
+	refusal, isRefusal := errors.AsType[messages.KRBError](err)
+	if !isRefusal || refusal.ErrorCode != errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN {
+		return c, err
+	}
+	canonical := i.kdc.conf.canonicalName(ctx, i.dns, host)
+	if canonical == host {
+		return c, err
+	}
+	c, err = i.brokerTicket(ctx, canonical, granting)
+	if err != nil {
+		return c, fmt.Errorf("the KDC does not know %s, whose canonical name is %s: %w", host, canonical, err)
+	}
+	return c, nil
+}
+
+// brokerTicket exchanges a ticket-granting ticket for a ticket for a broker, whose realm must be the client's or trust it
+// directly.
+func (i *Initiator) brokerTicket(ctx context.Context, host string, granting credential) (c credential, err error) {
+	c = granting
 	own := c.client.realm
 	broker := principal{[]string{i.login.Service, host}, cmp.Or(i.kdc.conf.realmOf(host), i.kdc.conf.defaultRealm(), own)}
 	services := []principal{broker}
@@ -144,12 +167,20 @@ func (i *Initiator) fetch(ctx context.Context, host string) (credential, error) 
 type Session struct {
 	key      types.EncryptionKey
 	sequence int64
+	replied  bool // whether the broker has replied before
 }
 
 // Challenge verifies the broker's offer, and returns the client's last message. The offer is signed with the session
 // key, which only a broker with the service's key can read.
-func (s Session) Challenge(offer []byte) (done bool, choice []byte, err error) {
-	layers, _, err := fromBroker.unwrap(s.key, offer)
+//
+// Redpanda answers the ticket with an empty message, and sends its offer after an empty message from the client.
+func (s *Session) Challenge(offer []byte) (done bool, choice []byte, err error) {
+	isFirst := !s.replied
+	s.replied = true
+	if isFirst && len(offer) == 0 {
+		return false, nil, nil
+	}
+	layers, err := fromBroker.unwrap(s.key, offer)
 	if err != nil {
 		return false, nil, fmt.Errorf("the broker's answer to the Kerberos ticket: %w", err)
 	}

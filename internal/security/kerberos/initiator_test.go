@@ -69,6 +69,7 @@ func newTestRealm(t *testing.T) *testRealm {
 		"[realms]\nEXAMPLE.COM={\nkdc=127.0.0.1:1\nkdc=127.0.0.1:2\n}"))
 	put(t, r.env.FS, "/alice.keytab", kerberostest.Keytab(kerberostest.KeyOf(alice)))
 	r.initiator = kerberostest.Must(NewInitiator(r.env, noVariables, Login{Service: "kafka", Principal: "alice", Keytab: "/alice.keytab"}))
+	r.initiator.dns = testDNS{}
 	listener := kerberostest.Must(r.env.Net.Listen("127.0.0.1:2"))
 	t.Cleanup(func() { _ = listener.Close() })
 	go func() {
@@ -101,9 +102,11 @@ func (r *testRealm) answerWith(answer func([]byte) []byte) (requests int) {
 }
 
 // logIn returns the principal that the broker sees, or the error.
-func (r *testRealm) logIn(t *testing.T) string {
-	x := r.acceptor.Exchange(clientHost)
-	session, message, err := r.initiator.Begin(t.Context(), "Broker.")
+func (r *testRealm) logIn(t *testing.T) string { return r.logInAt(t, "Broker.") }
+
+func (r *testRealm) logInAt(t *testing.T, host string) string {
+	x := r.acceptor.Exchange()
+	session, message, err := r.initiator.Begin(t.Context(), host)
 	if err == nil {
 		message, _, err = x.Step(message)
 	}
@@ -162,8 +165,8 @@ func TestInitiator_ExplainsFailures(t *testing.T) {
 			r.initiator = kerberostest.Must(NewInitiator(r.env, noVariables, Login{Cache: cache, UserID: "1000"}))
 			wantText(t, cache, r.logIn(t), want)
 		}
-		_, _, err := Session{key: brokerKey.Secret()}.Challenge(kerberostest.Must(fromBroker.wrap(kerberostest.KeyOf("guess").Secret(), 0)))
-		wantText(t, "a broker without the key", err, "not signed")
+		offer := kerberostest.Must(fromBroker.wrap(kerberostest.KeyOf("guess").Secret(), 0))
+		wantText(t, "a broker without the key", answer(brokerKey.Secret(), offer), "not signed")
 	})
 }
 

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// kdcTimeout limits the connection to a KDC, and then its reply.
+	// kdcTimeout limits the connection to a KDC, and then its reply. It also limits a lookup in DNS.
 	kdcTimeout  = 3 * time.Second
 	kdcReplyMax = 1 << 20
 )

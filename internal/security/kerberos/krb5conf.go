@@ -110,8 +110,12 @@ func (c *krb5Conf) defaultRealm() string { return c.first("libdefaults default_r
 
 // usesDNS reports whether the KDCs of a realm that lists none may be looked up in DNS.
 func (c *krb5Conf) usesDNS() bool {
-	value := cmp.Or(c.first("libdefaults dns_lookup_kdc"), c.first("libdefaults dns_fallback"), "true")
-	return len(c.values) > 0 && slices.Contains([]string{"true", "t", "yes", "y", "on", "1"}, strings.ToLower(value))
+	return len(c.values) > 0 && isOnByDefault(cmp.Or(c.first("libdefaults dns_lookup_kdc"), c.first("libdefaults dns_fallback")))
+}
+
+// isOnByDefault reports whether the value of a boolean entry is true or absent.
+func isOnByDefault(value string) bool {
+	return slices.Contains([]string{"", "true", "t", "yes", "y", "on", "1"}, strings.ToLower(value))
 }
 
 // realmOf returns the realm that [domain_realm] gives to the host or to its nearest domain, or "".

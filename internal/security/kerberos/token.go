@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/jcmturner/gokrb5/v8/asn1tools"
+	"github.com/jcmturner/gokrb5/v8/crypto"
 	"github.com/jcmturner/gokrb5/v8/gssapi"
 	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
 	"github.com/jcmturner/gokrb5/v8/types"
@@ -24,6 +25,11 @@ const (
 
 // noSecurityLayer is the broker's offer and the client's choice: the bit for "no security layer", and a buffer size of 0.
 const noSecurityLayer = "\x01\x00\x00\x00"
+
+// sealedFlag marks a wrap token whose payload is encrypted.
+const sealedFlag = 2
+
+var errNotSigned = errors.New("the message about the security layer is not signed with the session's key")
 
 // contextToken frames an AP-REQ or an AP-REP for GSSAPI.
 func contextToken(prefix string, message []byte) []byte {
@@ -63,21 +69,52 @@ func (s sender) wrap(key types.EncryptionKey, sequence int64) ([]byte, error) {
 	return t.Marshal()
 }
 
-// unwrap verifies a token of this sender. It returns the bits of the security layers, and the authorization id.
-func (s sender) unwrap(key types.EncryptionKey, token []byte) (layers byte, authorizationID string, err error) {
+// unwrap verifies a signed or sealed token of this sender, and returns the bits of its security layers.
+func (s sender) unwrap(key types.EncryptionKey, token []byte) (layers byte, err error) {
 	if len(token) <= gssapi.HdrLen {
-		return 0, "", errMalformed
+		return 0, errMalformed
 	}
 	// The sender may have rotated the body to the right (RFC 4121, 4.2.5), which the library does not undo.
 	header, body := token[:gssapi.HdrLen], token[gssapi.HdrLen:]
 	rotation := int(binary.BigEndian.Uint16(header[6:])) % len(body)
+	token = slices.Concat(header, body[rotation:], body[:rotation])
 	var t gssapi.WrapToken
-	err = t.Unmarshal(slices.Concat(header, body[rotation:], body[:rotation]), s == fromBroker)
-	if err != nil || len(t.Payload) < len(noSecurityLayer) {
-		return 0, "", errMalformed
+	if t.Unmarshal(token, s == fromBroker) != nil {
+		return 0, errMalformed
 	}
-	if ok, _ := t.Verify(key, s.usage); !ok {
-		return 0, "", errors.New("the message about the security layer is not signed with the session's key")
+	payload := t.Payload
+	err = guarded(func() (err error) {
+		if t.Flags&sealedFlag != 0 {
+			payload, err = s.unseal(key, token, int(t.EC))
+			return err
+		}
+		if ok, _ := t.Verify(key, s.usage); !ok {
+			return errNotSigned
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
 	}
-	return t.Payload[0], string(t.Payload[len(noSecurityLayer):]), nil
+	if len(payload) < len(noSecurityLayer) {
+		return 0, errMalformed
+	}
+	return payload[0], nil
+}
+
+// unseal returns the payload of an encrypted token, which the library cannot read. The plaintext is the payload, `filler`
+// bytes, and a copy of the header without the rotation in its bytes 6 and 7 (RFC 4121, 4.2.4).
+func (s sender) unseal(key types.EncryptionKey, token []byte, filler int) ([]byte, error) {
+	plain, err := crypto.DecryptMessage(token[gssapi.HdrLen:], key, s.usage)
+	if err != nil {
+		return nil, errNotSigned
+	}
+	if len(plain) < filler+gssapi.HdrLen {
+		return nil, errMalformed
+	}
+	plain, header := plain[:len(plain)-gssapi.HdrLen], plain[len(plain)-gssapi.HdrLen:]
+	if !bytes.Equal(header[:6], token[:6]) || !bytes.Equal(header[8:], token[8:gssapi.HdrLen]) {
+		return nil, errNotSigned
+	}
+	return plain[:len(plain)-filler], nil
 }

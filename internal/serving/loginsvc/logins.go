@@ -28,8 +28,8 @@ type Options struct {
 	Key [32]byte
 	// TokenKeys returns the token signing keys for a listener with OAUTHBEARER.
 	TokenKeys func(listener string) TokenKeys
-	// Kerberos starts the login of a client at the address `host` on a listener with GSSAPI.
-	Kerberos func(listener, host string) login.Exchange
+	// Kerberos starts the login of a client on a listener with GSSAPI.
+	Kerberos func(listener string) login.Exchange
 	// StaticUsers holds the SCRAM users that this broker's environment variables define, by listener.
 	StaticUsers map[string]login.StaticUsers
 }
@@ -85,7 +85,7 @@ func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 	case kafka.Plain:
 		return login.NewPlain(l.Users(c))
 	case kafka.GSSAPI:
-		return l.o.Kerberos(c.Listener, c.Host)
+		return l.o.Kerberos(c.Listener)
 	case kafka.OAuthBearer:
 		return login.NewBearer(func(token string) (login.Identity, error) { return l.ValidateToken(c, token) })
 	}

@@ -5,6 +5,7 @@ package kerberos_test
 import (
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -13,6 +14,32 @@ import (
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
+
+// Both libraries send the broker's name as their authorization id. Only alice has permissions, so the user is the ticket's.
+func TestPythonClientsWriteAndRead(t *testing.T) {
+	t.Parallel()
+	r := startRealms(t)
+	for _, program := range []string{"python3", "krb5-config"} {
+		if _, err := exec.LookPath(program); err != nil {
+			rig.Missing(t, "kerberos", err.Error())
+		}
+	}
+	installed, err := rig.Install("kerberos-python", []string{"python3", "-m", "venv", "venv"},
+		[]string{"venv/bin/python", "-m", "pip", "install", "-q", "kafka-python==3.0.13", "aiokafka==0.15.0", "gssapi==1.12.0"})
+	check(t, err)
+	h, addresses := r.startBrokers(1, plaintext)
+	r.run("kinit", "-kt", "alice.keytab", "alice")
+	for _, library := range []string{"kafka-python", "aiokafka"} {
+		h.Do("topic", "create", library)
+		client := sites.Run(t, rig.Command{Path: filepath.Join(installed, "venv/bin/python"), Env: r.env, Log: r.path(library + ".log"),
+			Args: []string{"testdata/python_clients.py", library, addresses[0], library}})
+		code, err := client.WaitExit(3 * time.Minute)
+		if code != 0 || err != nil {
+			t.Errorf("%s ended with status %d, %v", library, code, err)
+		}
+		wantText(t, client.Tail(3000), "wrote and read 10 records")
+	}
+}
 
 func TestFourClientsWriteAndReadWhileBrokersAreKilled(t *testing.T) {
 	t.Parallel()
