@@ -38,6 +38,13 @@ func TestConsole_OpensOnlyByThePrintedLink(t *testing.T) {
 	}
 }
 
+// A certificate has the name in admin.listen, and seldom the address to which it resolves.
+func TestConsole_LinkHasTheNameInAdminListen(t *testing.T) {
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"admin.listen=localhost:0"}, Node: consoletest.Serve(pages.All()...)})
+	port := p.URL(0)[strings.LastIndex(p.URL(0), ":"):]
+	p.run("console").want(t, 0, "http://localhost"+port+"/")
+}
+
 func TestConsole_LinkUnderAPath(t *testing.T) {
 	o := brokertest.LoopbackOptions{Set: []string{"admin.console=auto", "admin.console.path=/holdfast"}}
 	o.Node = consoletest.Serve(pages.All()...)

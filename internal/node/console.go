@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"reflect"
 	"slices"
 
@@ -71,12 +72,22 @@ func (h consoleHost) link() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	link := report.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.n.adminAt, Path: path,
+	link := report.ConsoleLink{Broker: h.n.dir.Identity().NodeID, Scheme: "http", Listen: h.linkAddress(), Path: path,
 		Root: h.n.o.Config.AdminConsolePath}
 	if h.n.o.Config.AdminTLS != nil {
 		link.Scheme = "https"
 	}
 	return json.Marshal(link)
+}
+
+// linkAddress returns the admin listener's address for a link. It keeps the host that admin.listen names, because a
+// certificate covers that name rather than the address to which it resolves.
+func (h consoleHost) linkAddress() string {
+	host := (&url.URL{Host: h.n.o.Config.AdminListen}).Hostname()
+	if host == "" {
+		return h.n.adminAt
+	}
+	return net.JoinHostPort(host, (&url.URL{Host: h.n.adminAt}).Port())
 }
 
 // revision returns a number that grows twice with each metadata change: once when the change is in the metadata

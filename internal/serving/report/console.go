@@ -6,7 +6,7 @@ import "holdfast/internal/protocol/kafka"
 type ConsoleLink struct {
 	Broker kafka.BrokerID `json:"broker"`
 	Scheme string         `json:"scheme"`
-	Listen string         `json:"listen"` // The HOST:PORT to which the admin listener is bound.
+	Listen string         `json:"listen"` // The admin listener's HOST:PORT, with the host that admin.listen names.
 	Path   string         `json:"path"`   // The URL path, including Root and the query.
 	Root   string         `json:"root"`   // The value of admin.console.path.
 }
