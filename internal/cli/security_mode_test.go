@@ -7,6 +7,21 @@ import (
 	"holdfast/internal/config"
 )
 
+func TestSecurityMode_GetSaysThatAnAuthorizerEnforces(t *testing.T) {
+	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "super.users", Value: "User:ANONYMOUS"},
+		config.Setting{Key: "authorizer.class.name", Value: "org.apache.kafka.metadata.authorizer.StandardAuthorizer"})
+	const inForce = "security.mode=enforce (the file, as authorizer.class.name)"
+	get := []string{"cluster", "config", "get", "security.mode", "-b", addr}
+	r := hf(t, "", get...)
+	r.want(t, 0, inForce)
+	if strings.Contains(r.out, "off") {
+		t.Errorf("want no mode but enforce, got:\n%s", r.out)
+	}
+	hf(t, "", "cluster", "config", "set", "security.mode=observe", "-b", addr).want(t, 0)
+	hf(t, "", get...).want(t, 0, "observe", inForce)
+}
+
 // Lowering security.mode asks for confirmation on a terminal and prints a warning in a script. Raising it does
 // neither.
 func TestSecurityMode_LoweringIsSaid(t *testing.T) {

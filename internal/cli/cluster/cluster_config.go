@@ -43,7 +43,7 @@ type brokerSetting struct {
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
 	Broker []int32 `json:"brokers"`
-	// InForce is there for the settings of the policy, which another name or another broker may decide.
+	// InForce is there for the settings of the policy and security.mode, which another name or another broker may decide.
 	InForce effectiveValue `json:"in_force,omitzero"`
 }
 
@@ -76,10 +76,14 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 		}
 		answered++
 		for _, c := range resource.Configs {
+			inForce := effectiveValueOf(c.Key, resource.Configs)
+			if c.Key == config.SecurityModeKey {
+				c, inForce = withAuthorizer(c, resource.Configs)
+			}
 			if len(keys) > 0 && !slices.Contains(keys, c.Key) || len(keys) == 0 && c.Source == kmsg.ConfigSourceDefaultConfig {
 				continue
 			}
-			source, inForce := sourceName(c.Source), effectiveValueOf(c.Key, resource.Configs)
+			source := sourceName(c.Source)
 			same := slices.IndexFunc(list, func(s brokerSetting) bool {
 				return s.Key == c.Key && s.Source == source && display.Deref(s.Value) == display.Deref(c.Value) && s.InForce.Value == inForce.Value
 			})
@@ -98,8 +102,8 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 		}
 	}
 	slices.SortStableFunc(list, func(x, y brokerSetting) int { return strings.Compare(x.Key, y.Key) })
-	ofPolicy := slices.ContainsFunc(list, func(s brokerSetting) bool { return s.InForce.Key != "" })
-	if ofPolicy {
+	hasInForce := slices.ContainsFunc(list, func(s brokerSetting) bool { return s.InForce.Key != "" })
+	if slices.ContainsFunc(list, func(s brokerSetting) bool { return policyKeyOf(s.Key) != "" }) {
 		noteDeletionHolds(ctx, a, all, brokers.NodeIDs())
 	}
 	rows := make([]any, len(list))
@@ -108,7 +112,7 @@ func (a *app) getClusterConfig(ctx context.Context, adm *kadm.Client, keys []str
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
 		header := []any{"SETTING", "VALUE", "SOURCE", "BROKERS"}
-		if ofPolicy {
+		if hasInForce {
 			header = append(header, "IN FORCE")
 		}
 		var grid [][]any

@@ -12,7 +12,7 @@
 //	cluster_defaults.go      defaults that differ between brokers, and the defaults that an upgrade stores
 //	config_data_loss.go      cluster config set: the records that a changed default deletes
 //	config_history.go        cluster config set: the restore points that a shorter archive history deletes
-//	security_mode.go         cluster config set: confirmation before security.mode is lowered
+//	security_mode.go         cluster config: the security.mode in force, and confirmation before it is lowered
 //	cluster_controllers.go   cluster controllers
 //	cluster_balance.go       cluster balance
 //	cluster_drain.go         cluster drain

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
@@ -14,6 +15,21 @@ import (
 
 // securityModes lists the values of security.mode from the least to the most strict.
 var securityModes = []string{config.SecurityOff, config.SecurityObserve, config.SecurityEnforce}
+
+// withAuthorizer returns a broker's security.mode for display, and the mode in force if authorizer.class.name overrides
+// it. The default is then shown as enforce. A value that somebody has set is kept, because it applies again once the
+// authorizer is removed.
+func withAuthorizer(mode kadm.Config, configs []kadm.Config) (kadm.Config, effectiveValue) {
+	const authorizerKey = "authorizer.class.name"
+	if !slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == authorizerKey && display.Deref(c.Value) != "" }) {
+		return mode, effectiveValue{}
+	}
+	const file = kmsg.ConfigSourceStaticBrokerConfig
+	if mode.Source == kmsg.ConfigSourceDefaultConfig {
+		mode.Value, mode.Source = new(config.SecurityEnforce), file
+	}
+	return mode, effectiveValue{Key: mode.Key, Value: config.SecurityEnforce, Source: sourceName(file), SetAs: authorizerKey}
+}
 
 // allowWeakerSecurity asks for confirmation if the changes lower security.mode. Without a terminal it only prints a
 // warning.
