@@ -38,6 +38,33 @@ func TestChart_AppliesLargeNumbers(t *testing.T) {
 	}
 }
 
+func TestChart_ApplyRefusesWhatHelmWouldChange(t *testing.T) {
+	for values, path := range map[string]string{
+		"topics: [{name: 00123}]": "apply.topics[0].name is a name, but Helm has read it as 83",
+		"topics: [{name: a, configs: {retention.ms: 9223372036854775807}}]": "apply.topics[0].configs.retention.ms",
+		"users: [{name: no}]": "apply.users[0].name",
+		"users: [{name: a, acls: [{allow: read, topic: [b, 1.10]}]}]":        "apply.users[0].acls[0].topic[1]",
+		"users: [{name: a, acls: [{allow: read, group: 007}]}]":              "apply.users[0].acls[0].group",
+		"users: [{name: a, quotas: {producer_byte_rate: 9007199254740993}}]": "apply.users[0].quotas.producer_byte_rate",
+	} {
+		_, err := tryRender(t, "apply: {"+values+"}\n", secured)
+		if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "put it in quotes") {
+			t.Errorf("%s: got %v, want a refusal of %s", values, err, path)
+		}
+	}
+}
+
+func TestChart_AppliesQuotedValuesUnchanged(t *testing.T) {
+	r := install(t, `apply: {topics: [{name: "00123", configs: {retention.ms: "9223372036854775807", retention.bytes: -1}}],
+  users: [{name: a, acls: [{allow: describe, cluster: true}], quotas: null}]}
+`, secured)
+	for _, want := range []string{`"name": "00123"`, `"retention.ms": "9223372036854775807"`, `"retention.bytes": -1`} {
+		if !slices.ContainsFunc(r.configs, func(c core.ConfigMap) bool { return strings.Contains(c.Data["topics.json"], want) }) {
+			t.Errorf("no ConfigMap has %s: %v", want, r.configs)
+		}
+	}
+}
+
 func TestChart_ApplyRefusesWithTheFix(t *testing.T) {
 	for values, fix := range map[string]string{
 		"auth.enabled=false":                          "set auth.enabled=true",

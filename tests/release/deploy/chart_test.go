@@ -46,6 +46,12 @@ func render(t *testing.T, sets ...string) map[string]string {
 // tryRender is like render, but returns an error if the chart rejects the values.
 func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 	t.Helper()
+	return renderRevision(t, 1, cluster{}, sets...)
+}
+
+// renderRevision is like tryRender, for a revision of a release whose objects the chart can look up.
+func renderRevision(t *testing.T, revision int, objects cluster, sets ...string) (map[string]string, error) {
+	t.Helper()
 	c, err := loader.Load(chart)
 	if err != nil {
 		t.Fatal(err)
@@ -61,11 +67,12 @@ func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 			t.Fatalf("%s: %v", set, err)
 		}
 	}
-	all, err := util.ToRenderValues(c, values, common.ReleaseOptions{Name: "test", Namespace: namespace, Revision: 1, IsInstall: true}, nil)
+	options := common.ReleaseOptions{Name: "test", Namespace: namespace, Revision: revision, IsInstall: revision == 1}
+	all, err := util.ToRenderValues(c, values, options, nil)
 	if err != nil {
 		return nil, err
 	}
-	return engine.Render(c, all)
+	return engine.RenderWithClientProvider(c, all, objects)
 }
 
 // release holds the Kubernetes objects that the chart renders.

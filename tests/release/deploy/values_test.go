@@ -80,7 +80,7 @@ func TestChart_Jobs(t *testing.T) {
 		"replicas=3,scaleUp.from=3":   nil,
 		"replicas=3,scaleUp.from=5":   nil,
 		"replicas=3,scaleDown.from=5": {"pre-upgrade 0: " + leave, "post-upgrade 1: " + leave + " --unregister"},
-		"replicas=5,scaleUp.from=3":   {readmit, "post-upgrade 1: cluster balance --yes --detach --if-possible --expect=5 --wait=3m"},
+		"replicas=5,scaleUp.from=3":   {readmit, "post-upgrade 20: cluster balance --yes --detach --if-possible --expect=5 --wait=3m"},
 
 		"replicas=5,scaleUp.from=3,scaleUp.balance=false": {readmit},
 	} {

@@ -131,3 +131,21 @@ resources:
               path: admin/password
       {{- end }}
 {{- end }}
+
+{{/*
+Refuses what Helm may have changed in "value", a part of apply at "path". Helm reads the name 00123 as 83 and the name no as
+false, and rounds numbers from 2^53 on.
+*/}}
+{{- define "holdfast.checkUnchanged" -}}
+{{- if kindIs "map" .value }}
+{{- range $key, $value := .value }}{{ include "holdfast.checkUnchanged" (dict "path" (print $.path "." $key) "value" $value) }}{{ end }}
+{{- else if kindIs "slice" .value }}
+{{- range $i, $value := .value }}{{ include "holdfast.checkUnchanged" (dict "path" (printf "%s[%d]" $.path $i) "value" $value) }}{{ end }}
+{{- else if not (or (kindIs "string" .value) (kindIs "invalid" .value)) }}
+{{- if regexMatch `^apply\.\w+\[\d+\]\.(name|topic|password_file|acls.*\.(topic|group|transactional_id|subject)(\[\d+\])?)$` .path }}
+{{- fail (printf "%s is a name, but Helm has read it as %s: put it in quotes, or use --set-string" .path (toJson .value)) }}
+{{- else if and (kindIs "float64" .value) (ge (maxf .value (mulf .value -1)) 9007199254740992.0) }}
+{{- fail (printf "Helm rounds numbers as large as %s: put it in quotes, or use --set-string" .path) }}
+{{- end }}
+{{- end }}
+{{- end }}

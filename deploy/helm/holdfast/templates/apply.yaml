@@ -4,6 +4,9 @@
 {{- $commands := dict }}
 {{- if $apply.topics }}{{ $_ := set $commands "topics" (list "topic" "apply" "--keep-records") }}{{ end }}
 {{- if $apply.users }}{{ $_ := set $commands "users" (list "user" "apply") }}{{ end }}
+{{- range $kind, $_ := $commands }}
+{{- include "holdfast.checkUnchanged" (dict "path" (print "apply." $kind) "value" (get $apply $kind)) }}
+{{- end }}
 {{- range $apply.users }}
 {{- if not $p.auth.enabled }}{{ fail "only an administrator can create apply.users: set auth.enabled=true" }}{{ end }}
 {{- if or (hasKey . "password") (hasKey . "password_env") (and .password_file (not $apply.passwordSecret)) }}
@@ -31,7 +34,7 @@ metadata:
     {{- include "holdfast.labels" . | nindent 4 }}
   annotations:
     helm.sh/hook: post-install,post-upgrade
-    # It runs after the jobs that scale, so that its failure cannot prevent them.
+    # It runs after "unregister", which its failure must not prevent, and before "balance".
     helm.sh/hook-weight: "10"
     helm.sh/hook-delete-policy: before-hook-creation
     helm.sh/hook-output-log-policy: hook-failed

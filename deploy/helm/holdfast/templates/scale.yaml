@@ -4,7 +4,9 @@
 {{- $downFrom := int $p.scaleDown.from }}
 {{- $upFrom := int $p.scaleUp.from }}
 {{- $readmit := "pre-upgrade" }}
+{{- $upgradeID := "" }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $upgradeID = printf "%s-%v" .metadata.uid $.Release.Revision }}
 {{- $canConnect := lookup "v1" "ConfigMap" $.Release.Namespace $name | dig "data" "admin.properties" "" }}
 {{- if not (and $canConnect (dig "status" "readyReplicas" 0 .)) }}{{ $readmit = "post-upgrade" }}{{ end }}
 {{- $have := int .spec.replicas }}
@@ -35,15 +37,45 @@ A pod on the volume of a decommissioned broker cannot start until the job "readm
 runs post-upgrade hooks only when all pods are ready. The job therefore runs first, unless no broker is ready: such a
 cluster may need the new brokers before it can answer.
 */}}
-{{- if and (gt $upFrom 0) (lt $upFrom $to) }}
+{{- $addsBrokers := and (gt $upFrom 0) (lt $upFrom $to) }}
+{{- if $addsBrokers }}
 {{- $args := concat (list "decommission") (untilStep $upFrom $to 1) (list "--cancel" "--ignore-unknown") }}
 {{- $jobs = append $jobs (dict "name" "readmit" "way" "up" "hook" $readmit "args" $args "retries" 4) }}
-{{- if $p.scaleUp.balance }}
-{{- $args = list "balance" "--yes" "--detach" "--if-possible" (printf "--expect=%d" $to) (printf "--wait=%dm" (int $p.scaleUp.waitMinutes)) }}
-{{- $jobs = append $jobs (dict "name" "balance" "way" "up" "hook" "post-upgrade" "args" $args "retries" 4 "stays" true) }}
+{{- end }}
+{{- /*
+The job "balance" runs last, after the job "apply". If a later job failed, a rollback would stop the new brokers with the
+replicas that they have received.
+
+An upgrade that fails before that job has still changed the StatefulSet, so the next upgrade sees no new brokers. It
+balances anyway if the two ConfigMaps below differ. Helm writes the first with the StatefulSet, and the second, a hook,
+just before the job.
+*/}}
+{{- $due := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-balance-due") | dig "data" "upgrade" "" }}
+{{- $begun := lookup "v1" "ConfigMap" .Release.Namespace (print $name "-balance-begun") | dig "data" "upgrade" "" }}
+{{- if and $p.scaleUp.balance (or $addsBrokers (and $upgradeID $due (ne $due $begun))) }}
+{{- $args := list "balance" "--yes" "--detach" "--if-possible" (printf "--expect=%d" $to) (printf "--wait=%dm" (int $p.scaleUp.waitMinutes)) }}
+{{- $jobs = append $jobs (dict "name" "balance" "way" "up" "hook" "post-upgrade" "weight" 20 "args" $args "retries" 4 "stays" true) }}
+{{- if $upgradeID }}
+{{- range list "due" "begun" }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-balance-{{ . }}
+  labels:
+    {{- include "holdfast.labels" $ | nindent 4 }}
+  {{- if eq . "begun" }}
+  annotations:
+    helm.sh/hook: post-upgrade
+    helm.sh/hook-weight: "19"
+    helm.sh/hook-delete-policy: before-hook-creation
+  {{- end }}
+data:
+  upgrade: {{ $upgradeID | quote }}
 {{- end }}
 {{- end }}
-{{- range $weight, $job := $jobs }}
+{{- end }}
+{{- range $index, $job := $jobs }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -53,7 +85,7 @@ metadata:
     {{- include "holdfast.labels" $ | nindent 4 }}
   annotations:
     helm.sh/hook: {{ $job.hook }}
-    helm.sh/hook-weight: {{ $weight | quote }}
+    helm.sh/hook-weight: {{ $job.weight | default $index | quote }}
     helm.sh/hook-delete-policy: before-hook-creation{{ if not $job.stays }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-failed
 spec:
