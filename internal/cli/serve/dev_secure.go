@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/client"
+	"holdfast/internal/security/clientfile"
 )
 
 // These are the two users of `dev --secure`, and the name of the profile that logs in as the administrator.
@@ -185,26 +186,19 @@ func (d *devCluster) writeClients() error {
 	for _, b := range d.brokers {
 		brokers = append(brokers, b.Listener)
 	}
-	at := strings.Join(brokers, ",")
-	java := func(user string) string {
-		return fmt.Sprintf(`bootstrap.servers=%s
-security.protocol=%s
-sasl.mechanism=%s
-sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";
-ssl.truststore.type=PEM
-ssl.truststore.location=%s
-`, at, client.SASLSSL, kafka.ScramSHA512, user, s.passwords[user], strings.ReplaceAll(files.Authorities, `\`, `\\`))
+	ca, err := os.ReadFile(files.Authorities)
+	if err != nil {
+		return err
 	}
-	librdkafka := fmt.Sprintf(`# SCRAM-SHA-512 works, too.
-bootstrap.servers=%s
-security.protocol=%s
-sasl.mechanisms=%s
-sasl.username=%s
-sasl.password=%s
-ssl.ca.location=%s
-`, at, client.SASLSSL, kafka.Plain, devUser, s.passwords[devUser], files.Authorities)
-	for name, text := range map[string]string{files.Admin: java(devAdmin), files.Properties: java(devUser), files.Librdkafka: librdkafka} {
-		if err := connect.ReplacePrivate(name, []byte(text)); err != nil {
+	login := func(user string) clientfile.Login {
+		return clientfile.Login{Brokers: brokers, CA: string(ca), User: user, Password: s.passwords[user]}
+	}
+	for name, text := range map[string][]byte{
+		files.Admin:      login(devAdmin).Java(),
+		files.Properties: login(devUser).Java(),
+		files.Librdkafka: login(devUser).Kcat(files.Authorities, ""),
+	} {
+		if err := connect.ReplacePrivate(name, text); err != nil {
 			return err
 		}
 	}
