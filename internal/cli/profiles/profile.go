@@ -62,15 +62,15 @@ func (a *app) profileCreateCommand() *cobra.Command {
 			if args[0] == "" || strings.ContainsAny(args[0], " \t\n") {
 				return failure.Usagef("the name of a profile must be a single word")
 			}
-			if len(p.Brokers) == 0 {
-				return failure.Usagef("-b HOST:PORT is missing: a profile needs at least one broker")
-			}
 			if file != "" {
 				of, err := a.PropertiesIn(file)
 				if err != nil {
 					return err
 				}
-				p.Options = append(of, p.Options...)
+				p = withFile(p, of)
+			}
+			if len(p.Brokers) == 0 {
+				return failure.Usagef("-b HOST:PORT is missing: a profile needs at least one broker")
 			}
 			if p.Options, err = connect.WithFullPaths(p.Options); err != nil {
 				return err
@@ -101,6 +101,23 @@ func (a *app) profileCreateCommand() *cobra.Command {
 	f.StringVarP(&file, "command-config", "F", "", "save the client properties of this file, too")
 	f.BoolVar(&force, "force", false, "replace an existing profile")
 	return cmd
+}
+
+// withFile adds the properties of a client file to a profile. The file's brokers count only if -b has named none.
+func withFile(p connect.Profile, properties []string) connect.Profile {
+	var brokers, options []string
+	for _, property := range properties {
+		if list, isBrokers := strings.CutPrefix(property, "bootstrap.servers="); isBrokers {
+			brokers = strings.Fields(strings.ReplaceAll(list, ",", " "))
+		} else {
+			options = append(options, property)
+		}
+	}
+	if len(p.Brokers) == 0 {
+		p.Brokers = brokers
+	}
+	p.Options = append(options, p.Options...)
+	return p
 }
 
 func (a *app) profileUseCommand() *cobra.Command {
