@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/cli/mirrors"
 	"holdfast/internal/cli/producers"
 	"holdfast/internal/cli/profiles"
+	"holdfast/internal/cli/provision"
 	"holdfast/internal/cli/records"
 	"holdfast/internal/cli/schemacmd"
 	"holdfast/internal/cli/security"
@@ -122,7 +123,7 @@ func (a *app) root() *cobra.Command {
 	root.AddGroup(&cobra.Group{ID: "everyday", Title: "Everyday commands:"}, &cobra.Group{ID: "broker", Title: "Run a broker:"},
 		&cobra.Group{ID: "client", Title: "Manage and test a cluster:"}, &cobra.Group{ID: "tools", Title: "Tools:"})
 	for id, list := range map[string][]*cobra.Command{
-		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
+		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App), provision.Commands(client)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client),
 			bench.Commands(client), mirrors.Commands(client), archives.Commands(client), producers.Commands(client),

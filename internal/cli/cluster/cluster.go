@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/provision"
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/loadmeter"
@@ -44,11 +45,13 @@ func (a *app) brokerCommand() *cobra.Command {
 }
 
 func (a *app) clusterCommand() *cobra.Command {
-	return command.Parent("cluster", "Inspect and manage the cluster", nil,
+	cmd := command.Parent("cluster", "Inspect and manage the cluster", nil,
 		a.infoCommand(), a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a),
 		demoteCommand(a), promoteCommand(a), a.clusterUnregisterCommand(),
 		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a))
+	cmd.AddCommand(provision.ClusterCommands(a.App.App)...)
+	return cmd
 }
 
 const unregisterLong = `The broker or controller then no longer counts, and is not reported as down. The command refuses one

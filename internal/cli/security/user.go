@@ -46,7 +46,7 @@ type userPassword struct {
 }
 
 func (o *userPassword) flags(a *App, cmd *cobra.Command, mechanisms string) {
-	o.source.flags(cmd)
+	o.source.Flags(cmd)
 	cmd.Flags().StringSliceVar(&o.mechanisms, "mechanism", nil, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated (default "+mechanisms+")")
 	cmd.Flags().Int32Var(&o.iterations, "iterations", accessadmin.DefaultIterations,
 		"rounds of hashing, 4096 to 16384; more make the password harder to guess")

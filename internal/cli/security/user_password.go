@@ -25,7 +25,8 @@ type PasswordSource struct {
 	ask   bool
 }
 
-func (s *PasswordSource) flags(cmd *cobra.Command) {
+// Flags adds the flags that choose the source to cmd.
+func (s *PasswordSource) Flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.file, "password-file", "", "read the password from a file; a line break at its end does not count")
 	cmd.Flags().BoolVar(&s.stdin, "password-stdin", false, "read the password from standard input")
 	cmd.Flags().BoolVar(&s.ask, "ask-password", false, "type the password on the terminal")

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -58,7 +57,8 @@ func withCluster(t *testing.T, addPackages func(deb, home string), test func(*cl
 	c := &cluster{t: t, machines: newMachines(t, os.Getenv(diskVariable)), began: time.Now(), seed: rig.Seed(t), ledger: rig.NewLedger()}
 	powerOn(t, c.machines...)
 	defer c.showLogsOfFailure()
-	c.followGuide()
+	c.machines[0].run(t, "mkdir operator; mv holdfast_*.deb operator")
+	c.followGuide(guide)
 	c.logIn()
 	c.admin(fmt.Sprint("holdfast topic create ", topics[0].Name, " -p ", topics[0].Partitions))
 	c.awaitHealth()
@@ -70,18 +70,11 @@ func withCluster(t *testing.T, addPackages func(deb, home string), test func(*cl
 	test(c)
 }
 
-// followGuide runs each block of the guide on the hosts that its first line names.
-func (c *cluster) followGuide() {
-	for _, block := range pages.Blocks(c.t, guide, "sh") {
-		where, _, _ := strings.Cut(block, "\n")
-		hosts := slices.DeleteFunc(slices.Clone(c.machines), func(m *machine) bool {
-			return where != "# on every host" && where != "# on "+m.host
-		})
-		if len(hosts) == 0 {
-			c.t.Fatalf("this block of %s does not begin with `# on HOST` or `# on every host`:\n%s", guide, block)
-		}
+// followGuide runs each block of a guide's section on the operator's machine.
+func (c *cluster) followGuide(section string) {
+	for _, block := range pages.Blocks(c.t, section, "sh") {
 		c.log(block)
-		c.runOn(hosts, block)
+		c.admin(block)
 	}
 }
 
@@ -94,16 +87,16 @@ func (c *cluster) runOn(machines []*machine, script string) {
 	}))
 }
 
-// admin runs a script on the machine on which the guide has saved the administrator's profile.
+// admin runs a script as the operator, who works in a directory of the first machine.
 func (c *cluster) admin(script string) string {
 	c.t.Helper()
-	return c.machines[0].run(c.t, script)
+	return c.machines[0].run(c.t, "cd operator\n"+script)
 }
 
 // logIn gives the rig's clients the guide's certificate authority and administrator, and the machines' addresses.
 func (c *cluster) logIn() {
 	authorities := x509.NewCertPool()
-	if !authorities.AppendCertsFromPEM([]byte(c.admin("cat /etc/holdfast/ca.pem"))) {
+	if !authorities.AppendCertsFromPEM([]byte(c.admin("cat holdfast-cluster/admin/ca.pem"))) {
 		c.t.Fatal("the guide's ca.pem has no certificate")
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -116,7 +109,7 @@ func (c *cluster) logIn() {
 		}
 		return nil, fmt.Errorf("no machine has the address %s", address)
 	}
-	login := scram.Auth{User: "root", Pass: strings.TrimSpace(c.admin("cat root.password"))}
+	login := scram.Auth{User: "root", Pass: strings.TrimSpace(c.admin("cat holdfast-cluster/admin/root.password"))}
 	first, _, _ := strings.Cut(brokers, ",")
 	rig.SetLogin(first, kgo.Dialer(dial), kgo.SASL(login.AsSha512Mechanism()), kgo.RequestTimeoutOverhead(clientTimeout),
 		kgo.MetadataMinAge(time.Second), kgo.RetryBackoffFn(func(int) time.Duration { return time.Second }))

@@ -22,7 +22,7 @@ func TestMachinesLoseNothing(t *testing.T) {
 		runOnHost(t, "cp", deb, home)
 		repack(t, deb, home+"/newer", func(root string) { runOnHost(t, "sed", "-i", "/^Version:/s/$/+1/", root+"/DEBIAN/control") })
 	}, func(c *cluster) {
-		events := []func(){c.cutPowerOfOne, c.cutPowerOfAll, c.rebootOne, c.upgrade}
+		events := []func(){c.renewCertificates, c.cutPowerOfOne, c.cutPowerOfAll, c.rebootOne, c.upgrade}
 		for _, event := range events {
 			c.load.Resume()
 			c.awaitWrites()
@@ -43,7 +43,7 @@ func TestMachinesLoseNothing(t *testing.T) {
 				t.Errorf("the broker of %s has warned %d times that it cannot query the page cache", m.host, n)
 			}
 		}
-		c.record("a power cut of one machine and of all three, a reboot, and an upgrade of the package", len(events))
+		c.record("a renewal, a power cut of one machine and of all three, a reboot, and an upgrade of the package", len(events))
 	})
 }
 
@@ -71,6 +71,17 @@ func TestMachinesCatchPlantedFaults(t *testing.T) {
 		must(t, rig.Outcome{Report: c.ledger.Report(), Rounds: 1}.Caught(history.LostWrite))
 		c.record("a power cut of three machines whose brokers skip fsync", 1)
 	})
+}
+
+// renewCertificates also checks that `systemctl reload` reaches each broker, and does not end it.
+func (c *cluster) renewCertificates() {
+	c.followGuide("security.md#renew-a-certificate")
+	c.runOn(c.machines, `pid=$(systemctl show --property MainPID --value holdfast)
+systemctl reload holdfast
+until journalctl --unit holdfast --output cat | grep SIGHUP; do sleep 1; done
+want=$(openssl x509 -in $HOSTNAME/broker.pem)
+until [ "$(openssl s_client -connect $HOSTNAME:9093 | openssl x509)" = "$want" ]; do sleep 1; done
+[ $pid = $(systemctl show --property MainPID --value holdfast) ]`)
 }
 
 func (c *cluster) cutPowerOfOne() {

@@ -1,0 +1,221 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"crypto/tls"
+	"crypto/x509/pkix"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/security/certs/certstest"
+)
+
+// clusterDir is a directory of `cluster init`.
+type clusterDir struct {
+	t    *testing.T
+	path string
+}
+
+func initCluster(t *testing.T, args ...string) clusterDir {
+	t.Helper()
+	d := clusterDir{t, filepath.Join(t.TempDir(), "cluster")}
+	d.hf("", append([]string{"cluster", "init"}, args...)...).want(t, 0)
+	return d
+}
+
+func (d clusterDir) hf(input string, args ...string) result {
+	d.t.Helper()
+	return hf(d.t, input, append(args, "--dir", d.path)...)
+}
+
+func (d clusterDir) folder(host string) string { return filepath.Join(d.path, "hosts", host) }
+
+func (d clusterDir) install(host, etc string) result {
+	d.t.Helper()
+	me, err := user.Current()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return hf(d.t, "", "cluster", "install", d.folder(host), "--config-dir", etc, "--owner", me.Username)
+}
+
+// filesBelow returns the content of each file by its relative path.
+func filesBelow(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		found[name] = string(content)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+func overwrite(t *testing.T, dir, name, content string) {
+	t.Helper()
+	if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantMode(t *testing.T, dir, name string, want fs.FileMode) {
+	t.Helper()
+	info, err := os.Stat(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if info.Mode().Perm() != want {
+		t.Errorf("mode of %s = %v, want %v", name, info.Mode().Perm(), want)
+	}
+}
+
+func TestClusterInit_KeepsEachSecretInItsPlace(t *testing.T) {
+	d := initCluster(t, "a.example=east", "B.example=west")
+	all := filesBelow(t, d.path)
+	keyOf := func(name string) string { return strings.Split(all[name], "\n")[2] }
+	for secret, places := range map[string][]string{
+		keyOf("ca.key"):                                         {"ca.key"},
+		keyOf("hosts/a.example/broker.pem"):                     {"hosts/a.example/broker.pem"},
+		strings.TrimSpace(all["admin/root.password"]):           {"admin/root."},
+		strings.TrimSpace(all["hosts/a.example/broker.secret"]): {"hosts/a.example/broker.secret", "hosts/b.example/broker.secret"},
+	} {
+		for name, content := range all {
+			want := slices.ContainsFunc(places, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+			if got := strings.Contains(content, secret); got != want {
+				t.Errorf("%s contains the secret of %v: %v, want %v", name, places, got, want)
+			}
+		}
+	}
+	for name := range all {
+		wantMode(t, d.path, name, 0o600)
+	}
+	if settings := all["hosts/b.example/server.properties"]; !strings.Contains(settings, "node.id=2\nbroker.rack=west\n") {
+		t.Errorf("the second host lacks its id or its rack:\n%s", settings)
+	}
+	d.hf("", "cluster", "init", "c.example").want(t, 1, "exists")
+	d.hf("", "cert", "ca").want(t, 1, "exists")
+	if !maps.Equal(filesBelow(t, d.path), all) {
+		t.Error("a refused command has changed the directory")
+	}
+}
+
+func TestClusterInit_RefusesBadHosts(t *testing.T) {
+	d := clusterDir{t, filepath.Join(t.TempDir(), "cluster")}
+	for hosts, says := range map[string]string{
+		"a:9093": "without a port", "../a": "expected the host name", "0.0.0.0": "expected the host name", "a,b": "expected the host name",
+		"a A": "already broker 1", "a=east b": "for all hosts or for none", "a=": "expected a rack", "a=x\nnode.id=7": "expected a rack",
+	} {
+		d.hf("", append([]string{"cluster", "init"}, strings.Split(hosts, " ")...)...).want(t, 2, says)
+	}
+	d.hf("", "cluster", "init", "a", "--ca", filepath.Join(d.path, "missing")).want(t, 1, "read the CA's certificate")
+	if _, err := os.Stat(d.path); err == nil {
+		t.Error("a refused command has left a directory")
+	}
+}
+
+func TestClusterInstall_ReplacesOnlyTheKeystore(t *testing.T) {
+	d, etc := initCluster(t, "a.example", "b.example"), t.TempDir()
+	d.install("a.example", etc).want(t, 0, "server.properties: installed")
+	modes := map[string]fs.FileMode{"broker.pem": 0o600, "broker.secret": 0o600, "ca.pem": 0o644, "server.properties": 0o644}
+	for name, mode := range modes {
+		wantMode(t, etc, name, mode)
+	}
+	hf(t, "", "config", "check", filepath.Join(etc, "server.properties")).want(t, 0)
+	overwrite(t, etc, "broker.secret", strings.Repeat("5a", 32))
+	overwrite(t, etc, "server.properties", filesBelow(t, etc)["server.properties"]+"log.retention.hours=1\n")
+	want := filesBelow(t, etc)
+
+	d.install("b.example", etc).want(t, 1, "without the folder's node.id")
+	initCluster(t, "a.example").install("a.example", etc).want(t, 1, "would refuse")
+	overwrite(t, d.folder("a.example"), "broker.pem", filesBelow(t, d.folder("b.example"))["broker.pem"])
+	d.install("a.example", etc).want(t, 1, "is not for a.example:9093")
+	if !maps.Equal(filesBelow(t, etc), want) {
+		t.Error("a refused installation has changed files")
+	}
+
+	d.hf("", "cert", "broker").want(t, 0, "a.example", "b.example")
+	d.install("a.example", etc).want(t, 0, "broker.pem: installed", "broker.secret: kept, and differs")
+	want["broker.pem"] = filesBelow(t, d.folder("a.example"))["broker.pem"]
+	if got := filesBelow(t, etc); !maps.Equal(got, want) {
+		t.Errorf("files after a renewal = %v, want %v", got, want)
+	}
+}
+
+func TestClusterAddHost(t *testing.T) {
+	d, rotated := initCluster(t, "a.example", "b.example"), strings.Repeat("5a", 32)+"\n"
+	if err := os.RemoveAll(d.folder("b.example")); err != nil {
+		t.Fatal(err)
+	}
+	add := func(secret string, args ...string) result {
+		return d.hf(secret, append([]string{"cluster", "add-host", "--secret-file", "-"}, args...)...)
+	}
+	d.hf("", "cluster", "add-host", "c.example").want(t, 2, "--secret-file is missing")
+	add("", "c.example").want(t, 1, "hexadecimal")
+	add(rotated, "b.example").want(t, 2, "already broker 2")
+	add(rotated, "c.example", "--id", "2").want(t, 2, "--id 2")
+	add(rotated, "c.example").want(t, 0, "broker 3")
+	add(rotated, "d.example", "--id", "7").want(t, 0, "broker 7")
+	add(rotated, "e.example").want(t, 0, "broker 8")
+	got := filesBelow(t, d.folder("c.example"))
+	const bootstrap = "bootstrap=a.example:9093,b.example:9093,c.example:9093\n"
+	if got["broker.secret"] != rotated || !strings.Contains(got["server.properties"], bootstrap) {
+		t.Errorf("the added host lacks the current secret or the existing brokers: %v", got)
+	}
+}
+
+func TestCertBroker_ARenewalKeepsAliases(t *testing.T) {
+	d := initCluster(t, "a.example")
+	d.hf("", "cert", "broker", "a.example", "--alias", "10.0.0.1").want(t, 0)
+	d.hf("", "cert", "broker").want(t, 0)
+	keystore := filepath.Join(d.folder("a.example"), "broker.pem")
+	pair, err := tls.LoadX509KeyPair(keystore, keystore)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(pair.Leaf.VerifyHostname("a.example"), pair.Leaf.VerifyHostname("10.0.0.1")); err != nil {
+		t.Error(err)
+	}
+	d.hf("", "cert", "client", "../root").want(t, 2, "expected a user name")
+}
+
+func TestClusterInit_CompanyCA(t *testing.T) {
+	company, downloads, etc := certstest.New(t), t.TempDir(), t.TempDir()
+	overwrite(t, downloads, "company.pem", company.PEM())
+	d := initCluster(t, "localhost", "--ca", filepath.Join(downloads, "company.pem"))
+	d.install("localhost", etc).want(t, 1, "has no broker.pem")
+	d.hf("", "cert", "broker").want(t, 1, "the CA's key is missing")
+	own := company.Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
+	overwrite(t, d.folder("localhost"), "broker.pem", own.KeyPEM(t)+own.PEM())
+	d.install("localhost", etc).want(t, 0, "broker.pem: installed")
+	if got := filesBelow(t, d.path)["admin/ca.pem"]; got != company.PEM() {
+		t.Errorf("the CA of the clients = %s, want the company's", got)
+	}
+}
+
+func TestProfileCreate_TakesTheBrokersOfAFileUnlessNamed(t *testing.T) {
+	file := filepath.Join(initCluster(t, "a.example", "b.example").path, "admin", "root.properties")
+	for want, flags := range map[string][]string{"a.example:9093,b.example:9093": nil, "c.example:9093": {"-b", "c.example:9093"}} {
+		c := newCall("")
+		c.env = []string{"HOLDFAST_CONFIG=" + filepath.Join(t.TempDir(), "config.yaml")}
+		c.run(t, append([]string{"profile", "create", "prod", "-F", file}, flags...)...)
+		c.run(t, "profile", "show")
+		if got := c.out.String(); !strings.Contains(got, "Brokers:  "+want+"\n") || strings.Contains(got, "bootstrap.servers") {
+			t.Errorf("profile = %s%s, want only the brokers %s", got, c.err, want)
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/security"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
+)
+
+const createAdminLong = `Run this as root on one host of a new cluster, with admin/root.password from "cluster init". It waits
+until the cluster has formed, and logs in with the broker secret. It then does the same as
+"acl grant admin root" and "user create root". If that user exists, it changes nothing.`
+
+func (a *app) createAdminCommand() *cobra.Command {
+	var source security.PasswordSource
+	var dir string
+	var wait time.Duration
+	cmd := &cobra.Command{Use: "create-admin", Short: "Create the administrator of a new cluster", Long: createAdminLong,
+		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  ssh root@a.example holdfast cluster create-admin --password-stdin < holdfast-cluster/admin/root.password",
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
+			password, generated, err := a.Password(source)
+			if err != nil {
+				return err
+			}
+			if generated != "" {
+				return failure.Usagef("the password is missing: pass admin/root.password with --password-stdin or --password-file")
+			}
+			c, err := a.localBroker(dir)
+			if err != nil {
+				return err
+			}
+			ctx, cancel := a.Interruptible(cmd.Context())
+			defer cancel()
+			return a.createAdminWithin(ctx, &adminCreation{app: a, client: c, password: password}, wait)
+		})}
+	source.Flags(cmd)
+	cmd.Flags().StringVar(&dir, "config-dir", configDir, "the broker's configuration directory")
+	cmd.Flags().DurationVar(&wait, "wait", 5*time.Minute, "how long to wait for the cluster")
+	return cmd
+}
+
+// localBroker returns the address and the secret of the broker that is installed in `dir`.
+func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
+	c := ops.DefaultClient()
+	installed, err := readFolder(dir)
+	if err != nil {
+		return c, err
+	}
+	settings, err := parseSettings(installed[settingsFile], dir)
+	if err != nil {
+		return c, err
+	}
+	c.Brokers, c.SecretFile = advertised(settings), settings["broker.secret.file"]
+	if len(c.Brokers) == 0 || c.SecretFile == "" {
+		return c, failure.WithFix(fmt.Errorf("%s lacks advertised.listeners or broker.secret.file", filepath.Join(dir, settingsFile)),
+			"Run this command on a broker's host, after `holdfast cluster install`.")
+	}
+	// A host behind NAT does not have its advertised address, so loopback is tried next.
+	if _, port, err := net.SplitHostPort(c.Brokers[0]); err == nil {
+		c.Brokers = append(c.Brokers, net.JoinHostPort("127.0.0.1", port))
+	}
+	_, err = a.BrokerSecrets(c)
+	return c, err
+}
+
+func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wait time.Duration) error {
+	began, hasExplained := a.Streams.Clock.Now(), false
+	for {
+		existed, err := creation.try(ctx)
+		if existed {
+			return failure.WithFix(fmt.Errorf("user %s exists, so nothing was changed", administrator),
+				"`%s` changes the password.", shell.Holdfast("user alter", administrator))
+		}
+		if err == nil {
+			return a.report(administrator, "created, and may do everything")
+		}
+		if !hasExplained {
+			hasExplained = true
+			a.Talk("waiting for up to %s until all brokers have started and formed the cluster", units.Duration(wait))
+		}
+		if a.Streams.Clock.Since(began) >= wait || !clock.Wait(ctx, a.Streams.Clock, time.Second, nil) {
+			return failure.WithFix(fmt.Errorf("create the user %s: %w", administrator, err),
+				"A new cluster forms once all its brokers reach each other. `journalctl -u holdfast` shows what this one waits for.")
+		}
+	}
+}
+
+// adminCreation creates the administrator, in as many attempts as a starting cluster needs.
+type adminCreation struct {
+	*app
+	client   ops.ClientConfig
+	password string
+	// isNew is true once an attempt has found no such user. A later one may find the user that it has created itself.
+	isNew bool
+}
+
+// try creates the ACLs before the user, so that an interrupted command can be repeated.
+func (c *adminCreation) try(ctx context.Context) (existed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
+	defer cancel()
+	adm, err := c.ConnectAsOperator(ctx, c.client)
+	if err != nil {
+		return false, err
+	}
+	defer adm.Close()
+	if !c.isNew {
+		has, err := accessadmin.MechanismsOf(ctx, adm, administrator)
+		if err != nil || len(has) > 0 {
+			return len(has) > 0, err
+		}
+		c.isNew = true
+	}
+	rules, err := accessadmin.ACLNames{}.Role("admin", administrator)
+	if err != nil {
+		return false, err
+	}
+	refusals, err := accessadmin.CreateACLs(ctx, c.Client, rules)
+	if err := cmp.Or(append(refusals, err)...); err != nil {
+		return false, err
+	}
+	user := accessadmin.NewPassword{User: administrator, Password: c.password, Iterations: accessadmin.DefaultIterations,
+		Want: accessadmin.DefaultMechanisms()}
+	return false, user.Set(ctx, adm)
+}
