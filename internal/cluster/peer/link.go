@@ -25,7 +25,10 @@ const (
 	// answerMax bounds an answer: a batch may fill a frame, and what stands around it
 	// grows with the partitions of a fetch session.
 	answerMax = frameMax + 32<<20
-	// dialMax bounds an attempt to connect, proofMax the proof after it.
+	// firstLookupWait is how long an attempt to connect waits for a name that the DNS has never answered. A later
+	// attempt gets a later answer.
+	firstLookupWait = time.Second
+	// dialMax bounds an attempt to connect to one IP address, proofMax the proof after it.
 	dialMax  = time.Second
 	proofMax = 3 * time.Second
 	// writeMax bounds a write that makes no progress.
@@ -209,28 +212,16 @@ func (l *link) connect(search bool) (*connection, error) {
 // open makes a connection and proves both ends of it.
 func (l *link) open(address string, guessed bool) (*connection, error) {
 	p := l.p
-	nc, err := p.o.Env.Net.Dial(address, dialMax)
-	if err != nil {
-		return nil, err
-	}
-	if tcp, ok := nc.(*net.TCPConn); ok {
-		_ = tcp.SetNoDelay(true)
-		_ = tcp.SetKeepAliveConfig(keepAlive)
-	}
-	c := newConnection(l, nc)
-	l.current.Store(c)
-	err = p.ctx.Err()
-	if err == nil {
-		err = c.prove(l.key.broker)
-	}
-	if err != nil {
-		l.current.Store(nil)
-		c.fail(err)
+	c, err := l.dialProven(p.ctx, address)
+	if _, isOpened := errors.AsType[proofError](err); isOpened {
 		p.unlearn(l.key.broker, address, err)
-		if refused, ok := errors.AsType[*auth.RefusedError](err); ok && refused.Founding.Number() > c.self.Founding.Number() && p.o.LeftBehind != nil {
+		refused, ok := errors.AsType[*auth.RefusedError](err)
+		if ok && refused.Founding.Number() > p.o.Self().Founding.Number() && p.o.LeftBehind != nil {
 			p.o.LeftBehind(address, refused)
 		}
-		return nil, fmt.Errorf("authenticate: %w", err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	p.Heard(c.other.Broker)
 	if p.o.Met != nil {
@@ -334,6 +325,7 @@ func (l *link) afterLoss(ctx context.Context, old *connection) (next *connection
 	if ctx.Err() != nil || errors.Is(err, errOutdated) {
 		return nil
 	}
+	l.p.noteEnd(old)
 	l.p.troubled(old.other.Broker)
 	refused := false
 	for n := range looks {
@@ -342,7 +334,8 @@ func (l *link) afterLoss(ctx context.Context, old *connection) (next *connection
 			next = c
 			break
 		}
-		if refused = refusedBy(err); refused || ctx.Err() != nil {
+		if refusedBy(err) || ctx.Err() != nil {
+			refused = refusedBy(err) && l.p.showsDeath(old.other.Broker, err)
 			break
 		}
 		if n == looks-1 || !isEnd(err) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"sync"
@@ -113,6 +114,8 @@ type Peers struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	group  sync.WaitGroup
+	// resolver serves all dials.
+	resolver *vnet.Resolver
 	// watching starts watchSilence with the first link.
 	watching sync.Once
 
@@ -121,6 +124,8 @@ type Peers struct {
 		closed bool
 		links  map[linkKey]*link
 		places places
+		// closedBy holds the epoch of each broker that has closed a connection, until a new one is made.
+		closedBy map[kafka.BrokerID]kafka.BrokerEpoch
 	}
 }
 
@@ -202,21 +207,19 @@ func (p *Peers) client(k linkKey) *Client {
 	return &Client{l}
 }
 
-// Refused connects to the broker anew and reports whether nobody listens there. It
-// waits for the network, a second at most. The error is any other failure.
+// Refused connects to the broker anew and reports whether nobody listens at any of its addresses. It waits for the
+// network, a second at most for the lookup and for each address. The error is any other failure, or a refusal at an
+// address that may be outdated.
 func (p *Peers) Refused(broker kafka.BrokerID) (bool, error) {
 	at := p.Address(broker)
 	if at == "" {
 		return false, ErrUnknown
 	}
-	nc, err := p.o.Env.Net.Dial(at, dialMax)
-	if err != nil {
-		if vnet.IsRefused(err) {
-			return true, nil
-		}
-		return false, err
+	_, err := p.dial(p.ctx, at, net.Conn.Close)
+	if vnet.IsRefused(err) && p.showsDeath(broker, err) {
+		return true, nil
 	}
-	return false, nc.Close()
+	return false, err
 }
 
 // Handshake connects to the broker anew, proves both ends, and closes the connection. It waits

@@ -54,23 +54,12 @@ func (l *link) openProbe(ctx context.Context) (*connection, error) {
 	if at == "" {
 		return nil, ErrUnknown
 	}
-	nc, err := l.p.o.Env.Net.Dial(at, dialMax)
-	for dials := 1; isTimeout(err) && dials < probeDials && ctx.Err() == nil; dials++ {
-		nc, err = l.p.o.Env.Net.Dial(at, dialMax)
+	for dials := 1; ; dials++ {
+		c, err := l.dialProven(ctx, at)
+		if _, isOpened := errors.AsType[proofError](err); isOpened || !isTimeout(err) || dials == probeDials {
+			return c, err
+		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	c := newConnection(l, nc)
-	l.current.Store(c)
-	if err = ctx.Err(); err == nil {
-		err = c.prove(l.key.broker)
-	}
-	if err != nil {
-		c.fail(err)
-		return nil, err
-	}
-	return c, nil
 }
 
 // stateAfter returns the link state implied by the failure of a large message, given that the small messages of the

@@ -8,16 +8,19 @@ import (
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth/seal"
 )
 
 // New makes no connection yet. Close ends them all.
 func New(o Options) *Peers {
 	o.Encryption = cmp.Or(o.Encryption, new(seal.Policy))
-	p := &Peers{o: o}
+	p := &Peers{o: o, resolver: vnet.NewResolver(o.Env.Net, o.Env.Clock)}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.mu.links = make(map[linkKey]*link)
 	p.mu.places = newPlaces()
+	p.mu.closedBy = make(map[kafka.BrokerID]kafka.BrokerEpoch)
 	return p
 }
 
@@ -70,6 +73,7 @@ func (p *Peers) Close() {
 	for _, l := range links {
 		l.end()
 	}
+	p.resolver.Close()
 	p.group.Wait()
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// askTimeout limits one attempt to query an address.
+	// askTimeout limits one attempt to query an address, after the lookup of its name.
 	askTimeout = 5 * time.Second
 	// askerID is the broker id under which the recovery tool connects to brokers. The tool cannot use the id stored in
 	// the data directory: the directory may be a copy from a broker that is still running, and a broker refuses
@@ -71,13 +71,14 @@ func (d *Directory) askWithAny(ctx context.Context, address string, secrets []au
 }
 
 func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secret) survivor.Answer {
-	ctx, cancel := clock.Within(ctx, d.o.Env.Clock, askTimeout)
-	defer cancel()
 	id := d.Identity()
 	self := auth.Identity{Broker: askerID, Cluster: id.ClusterID, Founding: id.Founding}
 	peers := peer.New(peer.Options{Env: d.o.Env, Log: d.o.Log, Secret: func() auth.Secret { return secret },
 		Self: func() auth.Identity { return self }})
 	defer peers.Close()
+	peers.AwaitLookup(ctx, address)
+	ctx, cancel := clock.Within(ctx, d.o.Env.Clock, askTimeout)
+	defer cancel()
 
 	a := survivor.Answer{Broker: kafka.NoBroker, Address: address}
 	probe, who := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()

@@ -1,5 +1,6 @@
 // Package vnet is the only way to the network. Real processes use TCP; tests
-// use a network in memory that can delay, cut and partition.
+// use a network in memory that can delay, cut and partition, and lose its DNS.
+// Resolver keeps the last answer for a name while the DNS fails.
 //
 // It knows nothing of frames, requests or Kafka: it carries bytes.
 //
@@ -18,5 +19,19 @@
 //
 //	Mem.mu
 //	  stream.mu
-//	deadline.mu is a leaf of its own
+//	deadline.mu and Resolver.mu are leaves
+//
+// # File map
+//
+//	vnet.go        Net, TCP, and the kinds of errors
+//	errors_*.go    the error numbers of each system
+//	resolver.go    Resolver
+//	run.go         the goroutines of its lookups
+//	ended*.go      whether the peer has finished sending
+//	sendfile_*.go  sending a file without copying it
+//	pipe.go        a connection within the process
+//	mem.go         the network in memory, and its faults
+//	mem_dns.go     its DNS
+//	mem_conn.go    its connections
+//	stream.go      one direction of such a connection
 package vnet

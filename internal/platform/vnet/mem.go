@@ -61,7 +61,10 @@ type Mem struct {
 	down      map[string]bool
 	made      uint64
 	conns     map[*memConn]bool
-	orphans   map[*memConn]bool // their other end lost its power
+	orphans   map[*memConn]bool   // their other end lost its power
+	names     map[string][]string // the DNS's answers
+	hosts     map[string]string   // by address
+	dns       map[string]DNS      // by the host that asks
 }
 
 var _ Net = (*Mem)(nil)
@@ -72,6 +75,7 @@ func NewMem(c clock.Clock, seed uint64) *Mem {
 		clock: c, seed: seed, changed: make(chan struct{}), nextPort: firstPort,
 		listeners: map[Addr]*memListener{}, links: map[[2]string]Link{}, down: map[string]bool{},
 		conns: map[*memConn]bool{}, orphans: map[*memConn]bool{},
+		names: map[string][]string{}, hosts: map[string]string{}, dns: map[string]DNS{},
 	}
 }
 
@@ -176,7 +180,8 @@ func (m *Mem) link(from, to string) Link {
 }
 
 // dial waits while the other side cannot be reached and refuses when it can
-// and nobody listens. A timeout of 0 is none.
+// and nobody listens. It tries only the first address of a name. The timeout
+// includes the lookup, and 0 is none.
 func (m *Mem) dial(host, address string, timeout time.Duration) (net.Conn, error) {
 	fail := func(err error) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("%s: %w", address, err)}
@@ -190,7 +195,11 @@ func (m *Mem) dial(host, address string, timeout time.Duration) (net.Conn, error
 		d.set(m.clock.Now().Add(timeout))
 		defer d.set(time.Time{})
 	}
-	target := Addr{canonical(name, host), port}
+	addresses, err := m.lookup(host, name, d, nil)
+	if err != nil {
+		return fail(err)
+	}
+	target := Addr{m.hostAt(addresses[0], host), port}
 	for {
 		there, roundTrip, changed := m.reach(host, target)
 		if !there {

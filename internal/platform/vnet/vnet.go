@@ -1,6 +1,7 @@
 package vnet
 
 import (
+	"context"
 	"errors"
 	"net"
 	"syscall"
@@ -13,6 +14,8 @@ type Net interface {
 	Listen(address string) (net.Listener, error)
 	// Dial connects to host:port within timeout.
 	Dial(address string, timeout time.Duration) (net.Conn, error)
+	// Lookup returns the IP addresses of a host name: at least one, or an error.
+	Lookup(ctx context.Context, name string) ([]string, error)
 }
 
 // TCP is the operating system's network.
@@ -24,6 +27,16 @@ func (TCP) Listen(address string) (net.Listener, error) { return net.Listen("tcp
 // Dial implements Net.
 func (TCP) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", address, timeout)
+}
+
+// Lookup implements Net.
+func (TCP) Lookup(ctx context.Context, name string) ([]string, error) {
+	addresses, err := net.DefaultResolver.LookupIPAddr(ctx, name)
+	ips := make([]string, len(addresses))
+	for i, a := range addresses {
+		ips[i] = a.String()
+	}
+	return ips, err
 }
 
 // IsRefused reports whether a dial failed because nobody listens at the address,

@@ -1,6 +1,7 @@
 package labcluster
 
 import (
+	"context"
 	"net"
 	"sync"
 	"time"
@@ -87,6 +88,11 @@ func (g *gate) Dial(address string, timeout time.Duration) (net.Conn, error) {
 		return nil, err
 	}
 	return g.admit(g.net.Dial(address, timeout))
+}
+
+// Lookup implements vnet.Net.
+func (g *gate) Lookup(ctx context.Context, name string) ([]string, error) {
+	return g.net.Lookup(ctx, name)
 }
 
 // admit waits until the gate is open, and then returns the new connection, wrapped in the gate, or the error from

@@ -1,0 +1,142 @@
+package vnet
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/platform/clock"
+)
+
+const (
+	// lookupMax limits one lookup. The system's resolver loses five seconds on each dead name server, and loses them
+	// again for each search domain.
+	lookupMax = 30 * time.Second
+	// promptAnswer is how long a lookup may take before its callers use the previous answer.
+	promptAnswer = 200 * time.Millisecond
+	// CommandLookupWait is how long a command waits for the first answer for a name. It outlasts two dead name servers.
+	CommandLookupWait = 12 * time.Second
+)
+
+// Resolver looks up the names of addresses that are dialed again and again. It asks the DNS each time, and uses the
+// previous answer only while the DNS is slow or fails. A lookup continues after its callers have stopped waiting, so a
+// late answer serves the next caller. A Resolver is safe for concurrent use.
+type Resolver struct {
+	net     Net
+	clock   clock.Clock
+	ctx     context.Context
+	cancel  context.CancelFunc
+	lookups sync.WaitGroup
+
+	mu    sync.Mutex
+	names map[string]*knownName
+}
+
+// knownName is what a Resolver knows of one name. Resolver.mu guards it.
+type knownName struct {
+	firstAsked time.Time
+	running    *lookup // running is nil between lookups.
+	answered   *lookup // answered is the last lookup that got an answer, or nil.
+	preferred  string  // preferred is the IP address that was last passed to Prefer.
+}
+
+// lookup is one question to the DNS. Its result is set before `done` is closed.
+type lookup struct {
+	began time.Time
+	done  chan struct{}
+	ips   []string
+	err   error
+}
+
+// isAnswer reports whether the DNS has answered, with addresses or with "no such host".
+func (l *lookup) isAnswer() bool {
+	failure, isDNS := errors.AsType[*net.DNSError](l.err)
+	return l.err == nil || isDNS && failure.IsNotFound
+}
+
+// Resolved is where to dial for a HOST:PORT.
+type Resolved struct {
+	Addresses []string // Addresses holds at least one IP:PORT, in the order in which to dial them.
+	// IsRemembered is true if the addresses are from an earlier answer of the DNS, and so may be outdated.
+	IsRemembered bool
+}
+
+// Resolve returns the addresses for a HOST:PORT. If the DNS has never answered for the name, Resolve waits until
+// `firstWait` after the name's first lookup, so that repeated calls do not each wait that long for a dead DNS.
+func (r *Resolver) Resolve(ctx context.Context, address string, firstWait time.Duration) (Resolved, error) {
+	host, port, err := net.SplitHostPort(address)
+	if _, notIP := netip.ParseAddr(host); err != nil || notIP == nil || host == "" {
+		return Resolved{Addresses: []string{address}}, nil // The dial reports a malformed address.
+	}
+	l, wait := r.join(host, firstWait)
+	clock.Wait(ctx, r.clock, wait, l.done)
+	ips, isRemembered, err := r.bestAnswer(host, l)
+	if ctx.Err() != nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		return Resolved{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+	}
+	found := Resolved{IsRemembered: isRemembered}
+	for _, ip := range ips {
+		found.Addresses = append(found.Addresses, net.JoinHostPort(ip, port))
+	}
+	return found, nil
+}
+
+// join returns the running lookup of a name, which it starts if there is none, and how long to wait for it.
+func (r *Resolver) join(host string, firstWait time.Duration) (*lookup, time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, name := r.clock.Now(), r.names[host]
+	if name == nil {
+		name = &knownName{firstAsked: now}
+		r.names[host] = name
+	}
+	l := name.running
+	if l == nil {
+		l = r.startLocked(host, name)
+	}
+	wait := promptAnswer - now.Sub(l.began)
+	if name.answered == nil {
+		wait = max(wait, firstWait-now.Sub(name.firstAsked))
+	}
+	return l, max(0, wait)
+}
+
+// bestAnswer returns the newest answer for a name, with the preferred address first. `l` is the lookup for which the
+// caller has waited.
+func (r *Resolver) bestAnswer(host string, l *lookup) (ips []string, isRemembered bool, _ error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	name := r.names[host]
+	isRunning := name.running == l
+	switch {
+	case name.answered == nil && isRunning:
+		return nil, false, &net.DNSError{UnwrapErr: os.ErrDeadlineExceeded, Err: "i/o timeout", Name: host, IsTimeout: true}
+	case name.answered == nil:
+		return nil, false, l.err
+	}
+	ips = name.answered.ips
+	if at := slices.Index(ips, name.preferred); at > 0 {
+		ips = slices.Concat(ips[at:at+1], ips[:at], ips[at+1:])
+	}
+	return ips, isRunning || !l.isAnswer(), name.answered.err
+}
+
+// Prefer notes that `dialed`, one of the addresses that Resolve returned for `address`, has worked. It comes first
+// from now on, as long as the DNS lists it.
+func (r *Resolver) Prefer(address, dialed string) {
+	host, _, _ := net.SplitHostPort(address) // A malformed address has no entry.
+	ip, _, _ := net.SplitHostPort(dialed)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if name := r.names[host]; name != nil {
+		name.preferred = ip
+	}
+}
