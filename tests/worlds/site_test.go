@@ -49,6 +49,7 @@ type broker struct {
 	flock.Machine
 	id       kafka.BrokerID
 	rack     string // rack is where the broker stands, even if it lacks broker.rack.
+	address  string // address is what the DNS gives for Host. It is set only in the main cluster.
 	settings []string
 }
 

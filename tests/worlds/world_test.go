@@ -115,6 +115,7 @@ func (w *world) run(p plan) {
 		settings = append(settings, rackSettings()...)
 	}
 	w.main = w.newShapedSite("broker", p.shape, settings...)
+	w.enterNames()
 	tryRacks := nothing
 	if w.main.startMissing(); p.shape.layout != threeBrokers {
 		tryRacks = w.beginRackTrial().run // Its topic is created in the cluster's first seconds.
