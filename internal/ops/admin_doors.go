@@ -94,6 +94,13 @@ func DoorsAgain(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Bro
 }
 
 func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.BrokerDetails, limit time.Duration) []Door {
+	if a.Links != nil {
+		var addresses []string
+		for _, b := range brokers {
+			addresses = append(addresses, Address(b.Host, b.Port))
+		}
+		a.Links.to.AwaitLookups(ctx, addresses...)
+	}
 	direct, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	login := a.AdminLogin()

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/platform/vnet"
 )
 
 // A broker tells clients where to connect. Where it names an address that nobody answers
@@ -45,19 +47,27 @@ func (s Secured) sameAddress(ctx context.Context, given, host string, port int32
 	if s.Network != nil {
 		return false
 	}
-	here, there := Lookup(ctx, name), Lookup(ctx, host)
+	here, there := s.lookup(ctx, name), s.lookup(ctx, host)
 	return slices.ContainsFunc(here, func(ip string) bool {
 		a, err := netip.ParseAddr(ip)
 		return slices.Contains(there, ip) || err == nil && a.IsLoopback() && slices.ContainsFunc(there, isOwn)
 	})
 }
 
-func Lookup(ctx context.Context, host string) []string {
-	list, err := net.DefaultResolver.LookupHost(ctx, host)
-	if err != nil {
-		return nil
+// Lookup returns the IP addresses of a host, or none if its name cannot be resolved.
+func Lookup(ctx context.Context, host string) []string { return Secured{}.lookup(ctx, host) }
+
+func (s Secured) lookup(ctx context.Context, host string) (ips []string) {
+	if s.customDial != nil {
+		ips, _ = vnet.TCP{}.Lookup(ctx, host) // After a failure there are none.
+		return ips
 	}
-	return list
+	addresses, _ := s.resolve(ctx, Address(host, 0)) // After a failure there are none.
+	for _, address := range addresses {
+		ip, _, _ := net.SplitHostPort(address)
+		ips = append(ips, ip)
+	}
+	return ips
 }
 
 // isHere reports whether a name or address is this machine's.

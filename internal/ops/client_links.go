@@ -103,6 +103,11 @@ func (ls *Links) hasTimedOut(address string) bool {
 	return ls.timedOut[address]
 }
 
+// wasTurnedAway reports whether the address is blocked, and its last probe has failed before its time limit.
+func (ls *Links) wasTurnedAway(address string) bool {
+	return ls.isAside(address) && !ls.hasTimedOut(address)
+}
+
 // Dial is the client's way to a broker.
 func (ls *Links) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if ls.isAside(address) {

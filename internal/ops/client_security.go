@@ -57,16 +57,6 @@ func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, e
 	return s.encrypt(ctx, conn, address)
 }
 
-func (s Secured) dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
-	if s.Network != nil {
-		return s.Network.Dial(address, DialTimeout)
-	}
-	if err := ctx.Err(); err != nil { // The dialer would report this as a failure to resolve the host name.
-		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
-	}
-	return (&net.Dialer{Timeout: DialTimeout}).DialContext(ctx, network, address)
-}
-
 // encrypt performs the TLS handshake on a new connection if TLS is configured. It closes the connection if the
 // handshake fails.
 func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {

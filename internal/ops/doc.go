@@ -17,9 +17,11 @@
 //	client.go             timeouts, and the options of every Kafka client
 //	client_config.go      the client settings
 //	client_security.go    connections with TLS and SASL
+//	client_dial.go        lookups and TCP connections
 //	client_links.go       tracking a client's connections and their outstanding requests
 //	client_probe.go       probing which protocol is spoken at an address
 //	survey.go             collecting the cluster state for `cluster health` and `upgrade-check`
+//	survey_fenced.go      whether a fenced broker is running
 //	survey_large.go       the survey of a large cluster, without listing all partitions
 //	survey_catchup.go     waiting until all brokers have applied the newest metadata
 //	survey_replicas.go    the state of each replica, for health, `can-stop` and `upgrade-check`

@@ -47,6 +47,11 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 			break
 		}
 	}
+	addresses := make([]string, len(brokers))
+	for i, b := range brokers {
+		addresses[i] = Address(b.Host, b.Port)
+	}
+	a.Links.to.AwaitLookups(ctx, addresses...)
 	var wg fanout.Group
 	answers := make([]bool, len(brokers))
 	for i, b := range brokers {
@@ -111,7 +116,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		s.Brokers = append(s.Brokers, x)
 	}
 	fanout.Each(len(s.Brokers), len(s.Brokers), func(i int) { // In a silent zone, each broker takes the whole DialTimeout.
-		s.Brokers[i].Listens = s.Brokers[i].Address != "" && a.listens(s.Brokers[i].Address)
+		a.examineFenced(ctx, s, &s.Brokers[i])
 	})
 	for _, b := range m.Brokers {
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
@@ -121,6 +126,9 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
 		if x.Silent != nil || x.Relayed {
 			x.Listens, x.LookupError = a.tryAddress(ctx, x.Address)
+		}
+		if errors.Is(x.Silent, healthcheck.ErrNoAnswer) && a.Links != nil && a.Links.wasTurnedAway(x.Address) {
+			x.Listens = false // A load balancer does this for a dead broker.
 		}
 		if x.Silent != nil && !x.Listens {
 			x.UnadvertisedAddress = a.unnamed(ctx, m.Brokers)

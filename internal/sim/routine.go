@@ -77,7 +77,7 @@ func (w *World) unhealthy() string {
 
 // status returns the health status that the broker would report about itself.
 func (n *node) status(b *meta.Broker) healthcheck.Broker {
-	s := healthcheck.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown()}
+	s := healthcheck.Broker{ID: n.id, Address: n.String(), Fenced: b.Fenced, Listens: !n.isDown(), IsRunning: !n.isDown()}
 	if n.isDown() {
 		s.Silent = errors.New("nothing answers")
 		return s

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"time"
 
@@ -82,7 +81,10 @@ func (a *app) awaitStart(ctx context.Context, c ops.ClientConfig, wait time.Dura
 // isStarting reports whether the broker at `address` seems to be starting: it refuses the connection, or resets it
 // on an ApiVersions request.
 func isStarting(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: ops.ProbeMax}).DialContext(ctx, "tcp", address)
+	ops.Secured{}.AwaitLookups(ctx, address)
+	ctx, cancel := context.WithTimeout(ctx, ops.ProbeMax)
+	defer cancel()
+	conn, err := ops.Secured{}.Dial(ctx, "tcp", address)
 	if err != nil {
 		return vnet.IsRefused(err) || vnet.IsReset(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -100,6 +101,7 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig, orSecret bool) (*
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
 	}
+	c.Secured.AwaitLookups(ctx, c.Brokers...)
 	pingCtx, cancel := context.WithTimeout(ctx, c.ConnectTimeout()-time.Duration(1+len(c.Brokers))*ops.ProbeMax)
 	defer cancel()
 	err = cl.Ping(pingCtx)
@@ -131,7 +133,8 @@ func (a *App) connect(ctx context.Context, c ops.ClientConfig, orSecret bool) (*
 
 // isSilence reports whether a broker took a question and said nothing.
 func isSilence(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	_, isLookup := errors.AsType[*net.DNSError](err)
+	return !isLookup && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded))
 }
 
 // Ask runs f with a connected admin client, a bound on time, and Ctrl-C.

@@ -98,8 +98,6 @@ func (d *diagnosis) name(ctx context.Context) bool {
 	if net.ParseIP(host) != nil {
 		return d.good(CheckName, "%s is an IP address", host)
 	}
-	ctx, cancel := context.WithTimeout(ctx, ops.DialTimeout)
-	defer cancel()
 	all := ops.Lookup(ctx, host)
 	if len(all) == 0 {
 		return d.bad(CheckName, problem{fmt.Sprintf("the name %q cannot be resolved here", host), sideNetwork,

@@ -142,6 +142,7 @@ func (a *App) ConnectAsOperator(ctx context.Context, c ops.ClientConfig) (*kadm.
 	if err != nil {
 		return nil, err
 	}
+	ops.Secured{}.AwaitLookups(ctx, c.Brokers...)
 	way := localDialer{}
 	if err = way.find(ctx, c.Brokers, secrets); err != nil {
 		return nil, err
@@ -241,17 +242,18 @@ var errNotLocal = errors.New("the broker does not run on this machine")
 const localDialTimeout = 500 * time.Millisecond
 
 func (w *localDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer, near := net.Dialer{Timeout: ops.DialTimeout}, net.Dialer{Timeout: localDialTimeout}
+	near, cancel := context.WithTimeout(ctx, localDialTimeout)
+	defer cancel()
 	if address == w.broker {
-		near = dialer
+		near = ctx
 	}
-	conn, err := near.DialContext(ctx, network, address)
+	conn, err := ops.Secured{}.Dial(near, network, address)
 	if err == nil && !ops.ConnectionOf(conn).IsLocal() {
 		_ = conn.Close()
 		err = errNotLocal
 	}
 	if err != nil && address != w.broker {
-		conn, err = dialer.DialContext(ctx, network, w.broker)
+		conn, err = ops.Secured{}.Dial(ctx, network, w.broker)
 	}
 	if err != nil {
 		return nil, err

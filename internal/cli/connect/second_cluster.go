@@ -93,6 +93,7 @@ func (o *SecondCluster) Connect(ctx context.Context, a *App, c ops.ClientConfig)
 	if err != nil {
 		return nil, failure.Usagef("for the %s: %v", o.prefix, err)
 	}
+	c.Secured.AwaitLookups(ctx, c.Brokers...)
 	ctx, cancel := context.WithTimeout(ctx, c.ConnectTimeout())
 	defer cancel()
 	if err := client.Ping(ctx); err != nil {

@@ -18,12 +18,12 @@ var (
 		Meaning: "One rack's failure would stop writes that [a better layout](../guide/zones.md#if-health-warns) would keep going.",
 		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set auto` for votes."})
 	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem, Lines: []string{"broker ... is running, but fenced"},
-		Meaning: "This is normal during a start. If it lasts, the process or disk hangs, or the controller is unreachable.",
+		Meaning: "This is normal during a start. If it lasts, the disk hangs, or the controller is unreachable.",
 		Remedy:  "Read `/readyz` and the log, then restart the broker."})
 	BrokerUnresponsive = brokers.declare(Kind{Code: "broker-unresponsive", Severity: Problem,
 		Lines:   []string{"accepts connections but does not answer"},
-		Meaning: "The machine or disk probably hangs.",
-		Remedy:  "If `/readyz` does not answer either, kill the process."})
+		Meaning: "The machine or disk hangs, or a balancer hides a dead broker.",
+		Remedy:  "If `/readyz` does not answer either, restart the broker."})
 	ConnectionLimit = brokers.declare(Kind{Code: "connection-limit", Severity: Problem, Others: []Severity{Warning},
 		Check: "connections", Cause: "connection-limit", Alert: "HoldfastManyConnections",
 		Meaning: "The broker is at `max.connections`, and needs no restart.",

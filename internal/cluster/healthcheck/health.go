@@ -143,10 +143,14 @@ func (h *Health) broker(b Broker, all *Cluster) {
 			kind = finding.ControllerDown
 		}
 		h.add(kind, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
-	case b.Fenced && b.Listens:
+	case b.Fenced && b.IsRunning:
 		h.add(finding.BrokerFenced,
 			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
 				"Read its log before you replace its disk", b.ID, b.Address)
+	case b.Fenced && b.Listens:
+		h.add(finding.BrokerUnresponsive,
+			"broker %d (%s) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a "+
+				"load balancer", b.ID, b.Address)
 	case !b.Fenced && b.LookupError != "":
 		h.add(finding.NameUnresolved,
 			"broker %d tells clients to connect to %s, but the DNS lookup of that name fails here (%s). Connected clients may "+

@@ -86,6 +86,9 @@ func TestHealth_Brokers(t *testing.T) {
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"},
 			[]line{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []line{{problem,
+			"broker 4 (b:4) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a " +
+				"load balancer"}}},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true, IsRunning: true}, []line{{problem,
 			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
 				"Read its log before you replace its disk"}}},
 		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer}, []line{{problem,

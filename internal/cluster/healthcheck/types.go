@@ -32,9 +32,11 @@ type Broker struct {
 	Fenced  bool   // Fenced is true if the controller has fenced the broker.
 	// Silent explains why the broker's status could not be obtained. It is nil if the broker reported its status.
 	Silent error
-	// Listens is true if something accepts connections at the broker's address. It is tested only for brokers that
-	// are fenced, are relayed or report no status.
+	// Listens is true if something that may be the broker accepts connections at its address. It is tested only for
+	// brokers that are fenced, are relayed or report no status.
 	Listens bool
+	// IsRunning is true if a fenced broker that listens has answered the command or another member.
+	IsRunning bool
 	// LookupError is the error with which the DNS lookup of the broker's host name has failed, or "". It is set only
 	// where Listens is tested.
 	LookupError string

@@ -54,12 +54,14 @@ func (m members) connectionFindings() []finding.Finding {
 // them back.
 func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	var whys, steps []string
-	var stopped, fenced []kafka.BrokerID
+	var stopped, fenced, unresponsive []kafka.BrokerID
 	for _, id := range down {
 		switch {
 		case m.hasDiskFault(id):
 		case m[id].IsFencedButRunning:
 			fenced = append(fenced, id)
+		case m[id].IsUnresponsive:
+			unresponsive = append(unresponsive, id)
 		default:
 			stopped = append(stopped, id)
 		}
@@ -71,6 +73,10 @@ func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	if len(fenced) > 0 {
 		whys = append(whys, brokersAre(fenced, "running, but fenced"))
 		steps = append(steps, "read the log of "+brokers(fenced, "and")+"; restart a broker that is frozen or stays fenced")
+	}
+	if len(unresponsive) > 0 {
+		whys = append(whys, brokersAre(unresponsive, "unresponsive"))
+		steps = append(steps, "restart "+brokers(unresponsive, "and"))
 	}
 	for _, id := range down {
 		if fault, has := diskFaults[m[id].Impairment]; has {

@@ -61,6 +61,15 @@ func TestAssess_DoesNotAdviseStartingABrokerThatRuns(t *testing.T) {
 	}
 }
 
+func TestAssess_DoesNotCallAnUnresponsiveBrokerRunning(t *testing.T) {
+	found := risk.Assess(three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
+		c.Members[2].Down, c.Members[2].IsUnresponsive = true, true
+	})).Topics[0].Findings
+	if len(found) == 0 || found[0].Why != "broker 3 is unresponsive" || !strings.HasPrefix(found[0].Fix, "restart broker 3") {
+		t.Errorf("findings = %+v, want the advice to restart the unresponsive broker 3", found)
+	}
+}
+
 func TestAssess_AdvisesARestartBeforeANewBroker(t *testing.T) {
 	thirdDown := func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[2].Down = true }
 	for cause, c := range map[*finding.Kind]risk.Cluster{

@@ -46,8 +46,10 @@ type Member struct {
 	NeverVotes     bool // NeverVotes is true if the member has process.roles=broker.
 	Down           bool
 	Impairment     Impairment
-	// IsFencedButRunning is true if the member counts as down although its process accepts connections.
+	// IsFencedButRunning is true if the member counts as down although its process answers.
 	IsFencedButRunning bool
+	// IsUnresponsive is true if the member is fenced, and its address accepts connections but does not answer.
+	IsUnresponsive bool
 	// AtConnectionLimit is true if the member refuses new clients because it has reached max.connections.
 	AtConnectionLimit bool
 	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.

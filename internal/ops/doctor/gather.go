@@ -42,7 +42,7 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != nil && !b.Listens && !b.Unlisted && b.LookupError == "",
-			Unreliable: b.WhyUnreliable(), IsFencedButRunning: b.Fenced && b.Listens && !b.Unlisted}
+			Unreliable: b.WhyUnreliable(), IsFencedButRunning: b.IsRunning, IsUnresponsive: b.Fenced && b.Listens && !b.IsRunning}
 		x.Facts = b.Facts
 		x.Temporary = b.Has(finding.TemporaryDirectory) || b.Has(finding.VolatileFileSystem)
 		x.AtConnectionLimit = b.Has(finding.ConnectionLimit)

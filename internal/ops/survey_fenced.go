@@ -1,0 +1,58 @@
+package ops
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/report"
+)
+
+// examineFenced sets Listens and IsRunning of a fenced broker. An open TCP connection shows nothing of the broker,
+// because a load balancer accepts connections for a dead one too.
+func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Broker) {
+	b.Listens = b.Address != "" && a.listens(b.Address)
+	b.IsRunning = b.Listens && s.isHeard(b.ID)
+	// The console connects through the links between brokers, so it can learn no more than they have.
+	if !b.Listens || b.IsRunning || a.Config == nil || a.Config.Secured.customDial != nil {
+		return
+	}
+	began := clock.Real{}.Now()
+	switch Probe(b.Address, a.Config.Secured) {
+	case SpokenKafka:
+		b.IsRunning = !a.isOtherBrokerAt(ctx, b.Address, b.ID)
+		b.Listens = b.IsRunning
+	case SpokenNothing:
+		b.Listens = clock.Real{}.Since(began) >= ProbeMax // Otherwise the connection has ended.
+	}
+}
+
+// isHeard reports whether a fenced broker has answered another member: its status has arrived, or it passes that
+// member's probes. A starting broker does so while it still turns clients away.
+func (s *survey) isHeard(id kafka.BrokerID) bool {
+	for reporter, status := range s.Statuses {
+		isPassed := func(l reach.Link) bool { return l.Other(status.Broker) == id && l.BothEndsAlive() }
+		if kafka.BrokerID(reporter) == id || slices.ContainsFunc(status.BrokerLinks, isPassed) {
+			return true
+		}
+	}
+	return false
+}
+
+// isOtherBrokerAt reports whether the broker that answers at an address gives another id than `id`.
+func (a *Conn) isOtherBrokerAt(ctx context.Context, address string, id kafka.BrokerID) bool {
+	cl, err := kgo.NewClient(append(a.Config.Options(), kgo.SeedBrokers(address), kgo.RequestRetries(0))...)
+	if err != nil {
+		return false
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+	defer cancel()
+	said, err := report.IntroductionRoute.Read(ctx, memberVia{AnyBroker, cl.SeedBrokers()[0]})
+	return err == nil && said.ClusterID != "" && said.Broker != id
+}
