@@ -69,7 +69,7 @@ var kindsWithoutFixture = map[string]string{
 	"they describe the cluster's own machines": "cluster feature-level broker departure balancing demotion " +
 		"broken-links balance-spending",
 	"they only change or end a record of another kind": "partition-change remove-topic remove-broker remove-access-rule " +
-		"remove-credential",
+		"remove-credential empty-incident",
 	"they record what an operator has read":                "acceptance",
 	"they are the state of a copy, which the test makes":   "link remove-link mirror omission loss-ranges restore",
 	"they describe the objects in the cluster's own store": "remove-point retired walk flaw remove-flaw",

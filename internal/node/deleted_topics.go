@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
@@ -55,4 +56,42 @@ func (n *Node) deletedReplicas() (list []admin.Partition) {
 		}
 	}
 	return list
+}
+
+// emptyTopics returns the deleted topics that may be marked as empty, and of which this broker has only empty replicas.
+func (n *Node) emptyTopics() (list []reassignment.EmptyTopic) {
+	image := n.quorum.Image()
+	for t := range image.Held() {
+		if image.MayMarkEmpty(t) && n.hasOnlyEmptyReplicas(t) {
+			list = append(list, reassignment.EmptyTopic{ID: t.ID, EpochSum: t.EpochSum()})
+		}
+	}
+	return list
+}
+
+// hasOnlyEmptyReplicas reports whether this broker has replicas of the deleted topic, and all of them are empty.
+func (n *Node) hasOnlyEmptyReplicas(t *meta.Topic) (hasAny bool) {
+	self := n.dir.Identity().NodeID
+	for _, state := range t.Partitions {
+		if !state.HasReplica(self) {
+			continue
+		}
+		p, _ := n.broker.ByID(t.ID, state.Index)
+		if p == nil || !isEmptyForGood(p) {
+			return false
+		}
+		hasAny = true
+	}
+	return hasAny
+}
+
+// isEmptyForGood reports whether the replica works, takes no more records, and has never had one. Retention, trims and
+// evictions do not lower the end offset.
+func isEmptyForGood(p *partition.Partition) bool {
+	if !p.Name().IsDeleted() { // Check this before the end offset, which a producer could otherwise raise afterwards.
+		return false
+	}
+	_, hasLost := p.Lost()
+	o := p.Offsets()
+	return o.LogEnd == 0 && (o.Leading || o.Following) && !hasLost && p.Err() == nil
 }

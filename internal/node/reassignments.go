@@ -51,7 +51,7 @@ func (n *Node) ownDisk(sizes bool) (*reassignment.Disk, error) {
 		return nil, err
 	}
 	d := &reassignment.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", RetainedReplicas: n.broker.KeptInPlace(),
-		Strays: n.broker.Strays(), OldCopies: map[string]kafka.TopicIDPartition{}}
+		Strays: n.broker.Strays(), OldCopies: map[string]kafka.TopicIDPartition{}, Empty: n.emptyTopics()}
 	for _, c := range n.broker.OldCopies() {
 		d.OldCopies[c.Dir] = c.ID
 	}

@@ -34,8 +34,8 @@ const lossLong = `Show and accept the entries of the loss ledger.
 
 The cluster records every time that a partition continued without acknowledged records, and every
 destructive change: deleted topics, settings that keep less, replaced data directories. It keeps
-the newest 500 losses and the newest 500 changes. Retention, compaction and "topic trim" are not
-recorded here, but in the brokers' logs.
+500 losses and 500 changes. Retention, compaction and "topic trim" are not recorded here, but in
+the brokers' logs.
 
 A loss that nobody decided on is "open": "cluster health" fails until an operator accepts it.
 Forced recoveries, and losses of topics in page-cache mode, need no acceptance.`

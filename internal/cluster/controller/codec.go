@@ -75,6 +75,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"LeaveISR":            decodeBody[LeaveISR],
 	"JudgeReturned":       decodeBody[VerifyFailback],
 	"MarkBrokers":         decodeBody[MarkBrokers],
+	"MarkEmptyTopics":     decodeBody[MarkEmptyTopics],
 	"MoveLeaders":         decodeBody[ReplaceLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
 	"NoteFlaws":           decodeBody[NoteDamage],

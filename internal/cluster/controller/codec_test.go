@@ -198,7 +198,7 @@ func FuzzDecodeCommand(f *testing.F) {
 		CreateTopics{}, RegisterBroker{ID: 3},
 		NoteRetained{Broker: 4, Retains: true},
 		MarkBrokers{Stage: 1}, StartReassignments{Moves: []PlannedReassignment{{To: []kafka.BrokerID{1}}}}, UndeleteTopic{Name: "a"},
-		PurgeTopics{}} {
+		PurgeTopics{}, MarkEmptyTopics{Topics: []EmptyTopic{{EpochSum: 1}}}} {
 		b, err := EncodeCommand(c)
 		if err != nil {
 			f.Fatal(err)

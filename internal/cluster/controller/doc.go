@@ -79,6 +79,7 @@
 //	delete_topics.go     DeleteTopics
 //	removed_settings.go  removed topic settings stay in force: ReleaseSettings
 //	undelete.go          deleted topics are kept: UndeleteTopic, PurgeTopics, EndHolds
+//	empty_topics.go      MarkEmptyTopics: deleted topics that never had a record
 //	create_partitions.go CreatePartitions
 //	placement.go         which brokers get a partition
 //	open_files.go        how many partitions the brokers can keep open

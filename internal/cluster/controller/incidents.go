@@ -118,10 +118,23 @@ func addTopic(x *meta.Incident, t *meta.Topic) {
 // if it removes none.
 func (d *decision) purgedTopics() []meta.Incident {
 	x := meta.Incident{Cause: meta.TopicPurged, Attribution: meta.Attribution{Reason: d.purgedFor}}
+	var empty, others []*meta.Topic
 	for _, r := range d.records {
-		if r, is := r.(*meta.RemoveTopic); is && d.image.TopicByID(r.ID).Deleted != nil {
-			addTopic(&x, d.image.TopicByID(r.ID))
+		removal, is := r.(*meta.RemoveTopic)
+		if !is {
+			continue
 		}
+		switch t := d.image.TopicByID(removal.ID); {
+		case t.Deleted == nil:
+		case t.Deleted.Empty:
+			empty = append(empty, t)
+		default:
+			others = append(others, t)
+		}
+	}
+	x.Empty = len(others) == 0
+	for _, t := range slices.Concat(others, empty) { // If the entry is too small, it leaves out the empty topics.
+		addTopic(&x, t)
 	}
 	switch topics := len(x.Ranges); {
 	case topics == 0:

@@ -52,6 +52,9 @@ func (d *decision) softDelete(t *meta.Topic, c DeleteTopics) {
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
 	state := t.Lifecycle
 	state.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
+	if d.image.FeatureLevel() >= meta.LevelEmptyTopics {
+		state.Deleted.Incident = d.image.LastIncident() + 1 // The deletion is this decision's first entry; see incidentsOf.
+	}
 	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Lifecycle: state})
 }
 
@@ -176,8 +179,8 @@ func purgeableTotals(image *meta.Image) meta.TopicTotals {
 	return image.DeletedTotals()
 }
 
-// purgeToMakeRoom purges the oldest deleted topics until this decision's new partitions fit within the cluster's
-// partition and replica limits.
+// purgeToMakeRoom purges deleted topics until this decision's new partitions fit within the cluster's partition and
+// replica limits.
 func (d *decision) purgeToMakeRoom() {
 	kept := purgeableTotals(d.image)
 	if d.added == 0 || kept.Topics == 0 {
@@ -191,7 +194,7 @@ func (d *decision) purgeToMakeRoom() {
 		return
 	}
 	var gone []*meta.Topic
-	for _, t := range d.image.DeletedTopics() {
+	for _, t := range d.image.PurgeOrder() {
 		if partitions <= 0 && replicas <= 0 {
 			break
 		}

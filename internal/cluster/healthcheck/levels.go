@@ -113,6 +113,8 @@ func featuresFromLevel15(level int) []string {
 		return []string{"a promotion keeps the source's deletion.paused",
 			"a failover drops a validation of schema ids that lacks its subjects, and notices topics that it has missed",
 			"a decommissioned broker that keeps the files of removed replicas is not removed when it stops"}
+	case 34:
+		return []string{"deleted topics that never had a record are purged first, and their entries leave the loss ledger first"}
 	}
 	return nil
 }

@@ -17,7 +17,14 @@ func (*Incident) Kind() Kind { return KindIncident }
 // Kind implements Record.
 func (*Acceptance) Kind() Kind { return KindAcceptance }
 
-func (*Incident) version() uint8   { return 1 }
+// version returns 2 if Empty is set. Both versions have the same body.
+func (x *Incident) version() uint8 {
+	if x.Empty {
+		return 2
+	}
+	return 1
+}
+
 func (*Acceptance) version() uint8 { return 1 }
 
 func (x *Incident) body(dst []byte) []byte {
@@ -37,8 +44,8 @@ func (x *Incident) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeIncident(_ uint8, r *bin.Reader) *Incident {
-	x := &Incident{Number: natural(r), Cause: Cause(r.Int8()), Attribution: decodeAttribution(r, reasonMax)}
+func decodeIncident(version uint8, r *bin.Reader) *Incident {
+	x := &Incident{Number: natural(r), Cause: Cause(r.Int8()), Attribution: decodeAttribution(r, reasonMax), Empty: version >= 2}
 	if _, known := causeNames[x.Cause]; r.OK() && !known {
 		r.Fail(fmt.Errorf("cause %d: %w", x.Cause, errValue))
 	}

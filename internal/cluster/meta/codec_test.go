@@ -151,6 +151,7 @@ func TestCodec_Damage(t *testing.T) {
 	maps.Copy(all, archiveSamples())
 	maps.Copy(all, soundSamples())
 	maps.Copy(all, cutoverSamples())
+	maps.Copy(all, emptySamples())
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -201,6 +202,9 @@ func FuzzDecodeRecords(f *testing.F) {
 	f.Add(meta.AppendRecords(nil, []meta.Record{cutoverSamples()["loss-ranges"], cutoverSamples()["mirror-2"]}))
 	f.Add(meta.AppendRecords(nil, []meta.Record{removedSample()}))
 	for _, r := range growthSamples() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range emptySamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	for _, r := range mirrorSamples() {

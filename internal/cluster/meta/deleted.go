@@ -29,6 +29,12 @@ type Deletion struct {
 	By        kafka.Principal // By may include a display name; see SplitDisplayName.
 	// Reused is true if another topic has used the name since the deletion.
 	Reused bool
+	// The following fields require LevelEmptyTopics and are encoded in record version 2.
+
+	// Incident is the number of the deletion's entry in the loss ledger, or 0 if it is unknown.
+	Incident int64
+	// Empty is true once every replica has reported that the topic never had a record.
+	Empty bool
 }
 
 // displayNameStart separates a principal from a display name. Its no-break space distinguishes it from a parenthesis in
@@ -82,7 +88,12 @@ type TopicLifecycle struct {
 // Kind implements Record.
 func (*TopicLifecycle) Kind() Kind { return KindTopicFate }
 
-func (*TopicLifecycle) version() uint8 { return 1 }
+func (t *TopicLifecycle) version() uint8 {
+	if d := t.Deleted; d != nil && (d.Incident != 0 || d.Empty) {
+		return 2
+	}
+	return 1
+}
 
 func (t *TopicLifecycle) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendUUID(dst, t.ID), t.Name, true)
@@ -95,15 +106,26 @@ func (t *TopicLifecycle) body(dst []byte) []byte {
 		dst = bin.AppendString(dst, string(d.By), true)
 		dst = bin.AppendBool(dst, d.Reused)
 	}
+	if t.version() >= 2 {
+		dst = bin.AppendUvarlong(dst, uint64(t.Deleted.Incident))
+		dst = bin.AppendBool(dst, t.Deleted.Empty)
+	}
 	return dst
 }
 
-func decodeTopicLifecycle(_ uint8, r *bin.Reader) *TopicLifecycle {
+func decodeTopicLifecycle(version uint8, r *bin.Reader) *TopicLifecycle {
 	t := &TopicLifecycle{ID: kafka.TopicID(r.UUID()), Name: text(r, textMax)}
 	t.HeldUntil, t.Restored = kafka.Timestamp(r.Varlong()), flag(r)
 	if flag(r) {
 		t.Deleted = &Deletion{At: kafka.Timestamp(r.Varlong()), Until: kafka.Timestamp(r.Varlong()),
 			By: kafka.Principal(text(r, textMax)), Reused: flag(r)}
+		if version >= 2 {
+			t.Deleted.Incident = natural(r)
+			t.Deleted.Empty = flag(r)
+		}
+	}
+	if r.OK() && t.version() != version {
+		r.Fail(errValue)
 	}
 	return t
 }
@@ -125,6 +147,9 @@ func (t *Topic) lifecycleText() (s string) {
 	}
 	if d := t.Deleted; d != nil {
 		s += fmt.Sprintf(" deleted at %d by %q until %d reused %t", d.At, d.By, d.Until, d.Reused)
+		if d.Incident != 0 || d.Empty {
+			s += fmt.Sprintf(" incident %d empty %t", d.Incident, d.Empty)
+		}
 	}
 	if t.Restored {
 		s += fmt.Sprintf(" restored, held until %d", t.HeldUntil)

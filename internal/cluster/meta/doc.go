@@ -43,6 +43,7 @@
 //	added_partitions.go which partitions were added to an existing topic
 //	removed_settings.go removed topic settings that still keep records
 //	deleted.go          deleted topics, and those that clients may know of
+//	empty_topics.go     deleted topics that never had a record
 //	archive.go, restore.go, codec_archive.go  backups and restores
 //	damaged_object.go, archive_verify.go, codec_damage.go  what is damaged in a backup, and how far it was read
 //	tier.go  the offsets of tiered partitions

@@ -99,6 +99,9 @@ type Incident struct {
 	Folded int64
 	// Accepted is nil until an operator acknowledges the loss.
 	Accepted *Attribution
+	// Empty is true if the entry is the deletion or the purge of topics that never had a record. A full ring drops such
+	// entries first. It requires LevelEmptyTopics, and is encoded as record version 2.
+	Empty bool
 }
 
 // Attribution records who did something, when and why.
@@ -154,6 +157,9 @@ func (x *Incident) String() string {
 	s := fmt.Sprintf("incident %d %s at %d by %q: %q, %d partitions %v", x.Number, x.Cause, x.At, x.By, x.Reason, x.Partitions, x.Ranges)
 	if x.Folded > 0 {
 		s += fmt.Sprintf(" of %d losses", x.Folded)
+	}
+	if x.Empty {
+		s += " empty"
 	}
 	if a := x.Accepted; a != nil {
 		s += fmt.Sprintf(" accepted at %d by %q: %q", a.At, a.By, a.Reason)
@@ -263,9 +269,19 @@ func (a *applier) applyIncident(r *Incident) error {
 		rings.setLosses(append(roomForLoss(rings.losses), &x))
 		return nil
 	}
-	kept := rings.changes[max(0, len(rings.changes)-RingSize+1):]
-	rings.changes = append(slices.Clone(kept), &x)
+	rings.changes = append(roomForChange(rings.changes), &x)
 	return nil
+}
+
+// roomForChange returns a copy of the ring with room for one more entry. It drops the oldest entry about empty topics, or
+// else the oldest of all.
+func roomForChange(ring []*Incident) []*Incident {
+	ring = slices.Clone(ring)
+	if len(ring) < RingSize {
+		return ring
+	}
+	at := max(0, slices.IndexFunc(ring, func(x *Incident) bool { return x.Empty }))
+	return slices.Delete(ring, at, at+1)
 }
 
 // roomForLoss returns a copy of the ring with room for one more entry. It drops the oldest entry that is not
@@ -303,7 +319,8 @@ func (a *applier) applyAcceptance(r *Acceptance) error {
 }
 
 // isSameIncidents reports whether two images of the same cluster have the same loss ledger. Comparing counts is
-// enough, because entries are only added or accepted.
+// enough for the losses, because they are only added or accepted.
 func isSameIncidents(from, to *Image) bool {
-	return from.LastIncident() == to.LastIncident() && from.OpenLosses() == to.OpenLosses()
+	return from.LastIncident() == to.LastIncident() && from.OpenLosses() == to.OpenLosses() &&
+		slices.EqualFunc(from.incidents.changes, to.incidents.changes, func(x, y *Incident) bool { return x.Empty == y.Empty })
 }

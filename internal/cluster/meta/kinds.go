@@ -54,6 +54,7 @@ const (
 	KindTier             Kind = 41
 	KindBalanceSpending  Kind = 45
 	KindRemovedSettings  Kind = 46
+	KindEmptyIncident    Kind = 47
 )
 
 // kinds has a row for each kind of record: its name, its decoder, the function that applies it to an image, and the
@@ -78,11 +79,11 @@ var kinds = map[Kind]kindSpec{
 	KindQuota:            newKind("quota", decodeQuota, (*applier).applyQuota, LevelQuotas),
 	KindStatedDefaults:   newKind("stated-defaults", decodeStatedDefaults, (*applier).applyStated, LevelDeletion),
 	KindStoredDefaults:   newKind("stored-defaults", decodeStoredDefaults, (*applier).applyStored, LevelDeletion),
-	KindIncident:         newKind("incident", decodeIncident, (*applier).applyIncident, LevelDeletion),
+	KindIncident:         newKind("incident", decodeIncident, (*applier).applyIncident, LevelDeletion, LevelEmptyTopics),
 	KindAcceptance:       newKind("acceptance", decodeAcceptance, (*applier).applyAcceptance, LevelDeletion),
 	KindDeparture:        newKind("departure", decodeDeparture, (*applier).applyDeparture, LevelMoves, LevelFailover),
 	KindBalancing:        newKind("balancing", decodeBalancing, (*applier).applyBalancing, LevelMoves),
-	KindTopicFate:        newKind("topic-fate", decodeTopicLifecycle, (*applier).applyTopicLifecycle, LevelUndelete),
+	KindTopicFate:        newKind("topic-fate", decodeTopicLifecycle, (*applier).applyTopicLifecycle, LevelUndelete, LevelEmptyTopics),
 	KindDemotion:         newKind("demotion", decodeDemotion, (*applier).applyDemotion, LevelDemotion),
 	KindLink:             newKind("link", decodeLink, (*applier).applyLink, LevelMirrors, LevelFailover),
 	KindRemoveLink:       newKind("remove-link", decodeRemoveLink, (*applier).applyRemoveLink, LevelMirrors),
@@ -103,6 +104,7 @@ var kinds = map[Kind]kindSpec{
 	KindTier:             newKind("tier", decodeTier, (*applier).applyTier, LevelTiering),
 	KindBalanceSpending:  newKind("balance-spending", decodeBalanceSpending, (*applier).applyBalanceSpending, LevelLoad),
 	KindRemovedSettings:  newKind("removed-settings", decodeRemovedSettings, (*applier).applyRemovedSettings, LevelRemovedSettings),
+	KindEmptyIncident:    newKind("empty-incident", decodeEmptyIncident, (*applier).applyEmptyIncident, LevelEmptyTopics),
 }
 
 // anyLevel is the level of a record that every cluster may write.

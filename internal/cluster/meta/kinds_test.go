@@ -18,7 +18,8 @@ func laterVersions() []Record {
 		&Broker{ShuttingDown: true}, &Broker{Role: kafka.RoleController}, &Broker{Former: make([]FormerDirectory, 1)},
 		&TopicRecord{OldProducers: 1}, &TopicRecord{Directory: "d"}, &Departure{Retains: true}, &Link{SourcePaused: true},
 		&Mirror{Since: 1}, &Archive{Hazard: "h"}, &Manifest{DamageCount: 1}, &Manifest{Kept: 1}, &Point{Read: 1},
-		&Restore{NoGroups: true}, &Restore{SkipsDamage: true}, &DamagedObject{Loss: 1},
+		&Restore{NoGroups: true}, &Restore{SkipsDamage: true}, &DamagedObject{Loss: 1}, &Incident{Empty: true},
+		&TopicLifecycle{Lifecycle: Lifecycle{Deleted: &Deletion{Empty: true}}},
 	}
 	for fields, partitions := range map[PartitionFields][]PartitionRecord{
 		SetForced: {{Forced: &ForcedRecovery{}}, {Forced: &ForcedRecovery{Whole: true}}, {Forced: &ForcedRecovery{ForkedBefore: 1}}},
@@ -63,7 +64,7 @@ func withValue(r Record, value uint8) (_ Record, field string) {
 	case *Demotion:
 		return &Demotion{Rank: Rank(value)}, "rank"
 	case *Incident:
-		return &Incident{Cause: Cause(value)}, "cause"
+		return &Incident{Cause: Cause(value), Empty: r.Empty}, "cause"
 	}
 	return nil, ""
 }

@@ -28,7 +28,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelFailover
+	FeatureLevelMax FeatureLevel = LevelEmptyTopics
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -140,6 +140,10 @@ const LevelSchemaChecks FeatureLevel = 32
 // LevelFailover allows a link to remember its source's deletion.paused and its pattern before a failover, and a departure to
 // say that the broker retains removed replicas. An older broker cannot read these records.
 const LevelFailover FeatureLevel = 33
+
+// LevelEmptyTopics allows a deleted topic, and its entries in the loss ledger, to be marked as empty. An older broker cannot
+// read these records, and would drop other entries from the ledger.
+const LevelEmptyTopics FeatureLevel = 34
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -59,6 +59,7 @@
 //	stalls.go           detecting and explaining stalled moves
 //	replica_removal.go  whether an operator's reassignment may remove the last intact replica
 //	purge.go            which deleted topics are purged
+//	empty_topics.go     which deleted topics never had a record
 //	status.go           the plan as shown to operators
 //	continuous_status.go  continuous balancing as shown to operators
 package reassignment

@@ -59,6 +59,8 @@ type Disk struct {
 	// OldCopies maps each directory that a replica set aside, before it started again with an empty log, to its
 	// partition.
 	OldCopies map[string]kafka.TopicIDPartition `json:"OldCopies,omitempty"`
+	// Empty lists the deleted topics that may be marked as empty, and of which every replica on this broker ends at offset 0.
+	Empty []EmptyTopic `json:"Empty,omitempty"`
 }
 
 // TopicSizes holds the sizes, in bytes, of a topic's replicas on one broker.

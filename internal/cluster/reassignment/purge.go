@@ -44,7 +44,7 @@ func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 	return purge
 }
 
-// PurgeForSpace returns the deleted topics to purge, oldest first, for the first broker that is short of disk space
+// PurgeForSpace returns the deleted topics to purge for the first broker that is short of disk space
 // or open files. `needed` is Plan.SpaceNeeded. Disk reports from before the metadata offset `since` are ignored,
 // because they do not show the space that the last purge freed.
 func PurgeForSpace(in Input, needed map[kafka.BrokerID]int64, since kafka.Offset) Purge {
@@ -60,7 +60,7 @@ func PurgeForSpace(in Input, needed map[kafka.BrokerID]int64, since kafka.Offset
 				fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
 		}
 		if len(purge.Topics) == 0 && d.LacksFiles {
-			purge = Purge{oldestOn(image, id), fmt.Sprintf("broker %d has reached its limit of open files", id)}
+			purge = Purge{firstOn(image, id), fmt.Sprintf("broker %d has reached its limit of open files", id)}
 		}
 		if len(purge.Topics) > 0 {
 			return purge
@@ -147,9 +147,9 @@ func (d *Disk) sizes() map[kafka.TopicID]int64 {
 	return sizes
 }
 
-// oldestOn returns the oldest deleted topic that has a replica on the broker, or nil if there is none.
-func oldestOn(image *meta.Image, id kafka.BrokerID) []*meta.Topic {
-	for _, t := range image.DeletedTopics() {
+// firstOn returns the first topic in the purge order that has a replica on the broker, or nil if there is none.
+func firstOn(image *meta.Image, id kafka.BrokerID) []*meta.Topic {
+	for _, t := range image.PurgeOrder() {
 		if slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.HasReplica(id) }) {
 			return []*meta.Topic{t}
 		}

@@ -93,7 +93,8 @@ func (c *Scheduler) commands(s View, plan *reassignment.Plan) (list []controller
 		list, cramped = moveCommands(s, plan), plan.SpaceNeeded
 	}
 	purges := c.purges(s, cramped)
-	return slices.Concat(list, retainedCommands(s), unregisterCommands(s), purges, c.releases(s, len(purges) > 0), endHoldCommands(s))
+	return slices.Concat(list, retainedCommands(s), unregisterCommands(s), emptyCommands(s), purges, c.releases(s, len(purges) > 0),
+		endHoldCommands(s))
 }
 
 // planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
@@ -118,7 +119,7 @@ func (c *Scheduler) resume(s View) (*reassignment.Plan, []controller.Command) {
 	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
 		return nil, nil
 	}
-	return c.plan, moveCommands(s, c.plan)
+	return c.plan, slices.Concat(moveCommands(s, c.plan), emptyCommands(s))
 }
 
 func moveCommands(s View, plan *reassignment.Plan) []controller.Command {
@@ -172,6 +173,19 @@ func unregisterCommands(s View) (list []controller.Command) {
 	return list
 }
 
+// emptyCommands returns the command that marks deleted topics as empty, if the disk reports prove that of any.
+func emptyCommands(s View) []controller.Command {
+	topics := reassignment.EmptyTopics(s.Input)
+	if len(topics) == 0 {
+		return nil
+	}
+	var command controller.MarkEmptyTopics
+	for _, t := range topics[:min(len(topics), maxPurgeBatch)] {
+		command.Topics = append(command.Topics, controller.EmptyTopic{ID: t.ID, EpochSum: t.EpochSum()})
+	}
+	return []controller.Command{command}
+}
+
 func (c *Scheduler) purges(s View, cramped map[kafka.BrokerID]int64) []controller.Command {
 	if s.Image.DeletedTotals().Topics == 0 || policy.Pauses(s.Image.Config(meta.ClusterResource())) {
 		return nil
@@ -193,8 +207,8 @@ func (c *Scheduler) purges(s View, cramped map[kafka.BrokerID]int64) []controlle
 	return []controller.Command{command}
 }
 
-// maxPurgeBatch is the maximum number of topics that one command purges. It limits the size of the metadata log
-// entry.
+// maxPurgeBatch is the maximum number of topics that one command purges or marks as empty. It limits the size of the
+// metadata log entry.
 const maxPurgeBatch = 1000
 
 // releases returns the command that releases removed topic settings, if their time has passed or a disk is nearly

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,8 +22,8 @@ import (
 )
 
 const (
-	// planInterval is the time between two planning passes. While partitions are being reassigned, a metadata
-	// change starts the next pass earlier, but not before minPlanPause.
+	// planInterval is the time between two planning passes. The deletion of a topic, or any metadata change while
+	// partitions are being reassigned, starts the next pass earlier, but not before minPlanPause.
 	planInterval = time.Second
 	minPlanPause = 50 * time.Millisecond
 	// commandTimeout is the timeout of one controller command.
@@ -81,11 +82,20 @@ func New(o Options) *Service {
 
 // Changed notifies the service of a metadata change. It never blocks.
 func (m *Service) Changed(delta meta.Delta) {
-	// While no reassignment is pending, topic changes such as creations do not wake the service.
-	if !m.moving.Load() && len(delta.TopicIDs()) > 0 {
+	// While no reassignment is pending, topic changes such as creations do not wake the service. A deletion does, because
+	// a client can fill the cluster with empty deleted topics within planInterval.
+	if !m.moving.Load() && len(delta.TopicIDs()) > 0 && !deletesTopic(delta) {
 		return
 	}
 	clock.Signal(m.changed)
+}
+
+// deletesTopic reports whether the metadata change deletes a topic, and keeps it for an undelete.
+func deletesTopic(delta meta.Delta) bool {
+	return slices.ContainsFunc(delta.TopicIDs(), func(id kafka.TopicID) bool {
+		t := delta.To().TopicByID(id)
+		return t != nil && t.Deleted != nil && delta.From().Served().TopicByID(id) != nil
+	})
 }
 
 // Run performs planning passes until ctx ends, whenever this node is the active controller.
@@ -101,6 +111,8 @@ func (m *Service) Run(ctx context.Context) {
 		// third of its time planning.
 		if m.moving.Load() {
 			clock.Wait(ctx, m.o.Clock, max(minPlanPause, 2*min(m.o.Clock.Since(began), commandTimeout)), nil)
+		} else if m.o.Quorum.Image().DeletedTotals().Topics > 0 {
+			clock.Wait(ctx, m.o.Clock, minPlanPause, nil)
 		}
 	}
 }
