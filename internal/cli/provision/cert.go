@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/security/authority"
 	"holdfast/internal/security/clientfile"
 )
 
@@ -66,9 +67,13 @@ func (a *app) certBrokerCommand() *cobra.Command {
 			if err := errors.Join(parseNames(names), parseNames(aliases)); err != nil {
 				return err
 			}
+			issuer, ca, err := d.issuer()
+			if err != nil {
+				return err
+			}
 			var failed error
 			for _, name := range names {
-				failed = errors.Join(failed, a.issueBroker(&d, name, aliases))
+				failed = errors.Join(failed, a.issueBroker(issuer, ca, d.hostFolder(name), append([]string{name}, aliases...)))
 			}
 			return failed
 		})}
@@ -88,17 +93,13 @@ func parseNames(names []string) (err error) {
 	return nil
 }
 
-func (a *app) issueBroker(d *directory, name string, aliases []string) error {
-	issuer, ca, err := d.issuer()
-	if err != nil {
-		return err
-	}
-	folder := d.hostFolder(name)
+// issueBroker replaces the keystore in a host's folder with one for `names` and for the names that it had.
+func (a *app) issueBroker(issuer *authority.Authority, ca, folder string, names []string) error {
 	earlier, err := namesIn(filepath.Join(folder, keystoreFile))
 	if err != nil {
 		return err
 	}
-	names := slices.Concat([]string{name}, aliases, earlier)
+	names = slices.Concat(names, earlier)
 	slices.Sort(names)
 	names = slices.Compact(names)
 	pair, err := issuer.IssueBroker(names, a.Streams.Clock.Now())
