@@ -3,6 +3,7 @@ package machine
 import (
 	"os"
 	"runtime/debug"
+	"slices"
 
 	"holdfast/internal/platform/membudget"
 	"holdfast/internal/platform/vfs"
@@ -28,14 +29,11 @@ func LimitDecompression() { record.SetBudgets(decompressionBudget, searchBudget)
 func ContainerMemory() int64 { return limitMemory(vfs.MemoryLimits(vfs.OS{})) }
 
 // limitMemory takes the result of vfs.MemoryLimits, which begins with the machine.
-func limitMemory(limits []vfs.Memory) int64 {
+func limitMemory(limits []int64) int64 {
 	if len(limits) < 2 {
 		return 0
 	}
-	lowest := limits[1].Total
-	for _, m := range limits[2:] {
-		lowest = min(lowest, m.Total)
-	}
+	lowest := slices.Min(limits[1:])
 	if lowest > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(lowest - lowest/10)
 	}

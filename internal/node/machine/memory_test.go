@@ -4,8 +4,6 @@ import (
 	"math"
 	"runtime/debug"
 	"testing"
-
-	"holdfast/internal/platform/vfs"
 )
 
 // TestLimitMemory: the garbage collector keeps below the container's limit, unless the user
@@ -13,18 +11,18 @@ import (
 func TestLimitMemory(t *testing.T) {
 	before := debug.SetMemoryLimit(-1)
 	defer debug.SetMemoryLimit(before)
-	machine, high, hard := vfs.Memory{Total: 8000 << 20}, vfs.Memory{Total: 500 << 20}, vfs.Memory{Total: 1000 << 20}
+	const machine, high, hard = 8000 << 20, 500 << 20, 1000 << 20
 	for _, c := range []struct {
 		name        string
-		limits      []vfs.Memory
+		limits      []int64
 		said        string
 		limit, soft int64
 	}{
-		{"limited", []vfs.Memory{machine, hard}, "", 1000 << 20, 900 << 20},
-		{"MemoryHigh below MemoryMax", []vfs.Memory{machine, hard, high}, "", 500 << 20, 450 << 20},
-		{"a service below its slice", []vfs.Memory{machine, high, hard}, "", 500 << 20, 450 << 20},
-		{"limited, and the user says otherwise", []vfs.Memory{machine, hard}, "5GiB", 1000 << 20, math.MaxInt64},
-		{"unlimited", []vfs.Memory{machine}, "", 0, math.MaxInt64},
+		{"limited", []int64{machine, hard}, "", 1000 << 20, 900 << 20},
+		{"MemoryHigh below MemoryMax", []int64{machine, hard, high}, "", 500 << 20, 450 << 20},
+		{"a service below its slice", []int64{machine, high, hard}, "", 500 << 20, 450 << 20},
+		{"limited, and the user says otherwise", []int64{machine, hard}, "5GiB", 1000 << 20, math.MaxInt64},
+		{"unlimited", []int64{machine}, "", 0, math.MaxInt64},
 		{"a system that does not tell", nil, "", 0, math.MaxInt64},
 	} {
 		t.Run(c.name, func(t *testing.T) {

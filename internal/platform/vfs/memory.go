@@ -9,27 +9,22 @@ import (
 	"strings"
 )
 
-// Memory holds the free and total bytes of a machine or a cgroup. Memory used by the page cache does not count as
-// free.
-type Memory struct{ Free, Total int64 }
-
-// MemoryLimits returns the limits within which the page cache of this process must fit: the machine's memory, and
+// MemoryLimits returns the limits, in bytes, within which this process must fit: the machine's memory, and
 // then that of each enclosing cgroup with a limit. It returns nil if the system does not report memory, as on systems
 // other than Linux.
-func MemoryLimits(fsys FS) []Memory {
-	info := readPseudo(fsys, "/proc/meminfo")
-	machine := Memory{Free: kibibytesOf(info, "MemFree:"), Total: kibibytesOf(info, "MemTotal:")}
-	if machine.Total == 0 {
+func MemoryLimits(fsys FS) []int64 {
+	machine := kibibytesOf(readPseudo(fsys, "/proc/meminfo"), "MemTotal:")
+	if machine == 0 {
 		return nil
 	}
-	all := []Memory{machine}
+	all := []int64{machine}
 	for line := range strings.Lines(readPseudo(fsys, "/proc/self/cgroup")) {
 		switch fields := strings.SplitN(strings.TrimSpace(line), ":", 3); {
 		case len(fields) < 3:
 		case fields[1] == "":
-			all = append(all, cgroupV2.enclosingLimits(fsys, fields[2], machine.Total)...)
+			all = append(all, cgroupV2.enclosingLimits(fsys, fields[2], machine)...)
 		case slices.Contains(strings.Split(fields[1], ","), "memory"):
-			all = append(all, cgroupV1.enclosingLimits(fsys, fields[2], machine.Total)...)
+			all = append(all, cgroupV1.enclosingLimits(fsys, fields[2], machine)...)
 		}
 	}
 	return all
@@ -37,33 +32,28 @@ func MemoryLimits(fsys FS) []Memory {
 
 // cgroupLayout holds the mount point and the memory file names of one version of Linux cgroups.
 type cgroupLayout struct {
-	root, used string
-	limits     []string
-	inherited  string // inherited is the label in memory.stat of the lowest limit of all enclosing cgroups.
+	root      string
+	limits    []string
+	inherited string // inherited is the label in memory.stat of the lowest limit of all enclosing cgroups.
 }
 
 var (
-	cgroupV1 = cgroupLayout{root: "/sys/fs/cgroup/memory", used: "memory.usage_in_bytes", limits: []string{"memory.limit_in_bytes"},
+	cgroupV1 = cgroupLayout{root: "/sys/fs/cgroup/memory", limits: []string{"memory.limit_in_bytes"},
 		inherited: "hierarchical_memory_limit "}
-	cgroupV2 = cgroupLayout{root: "/sys/fs/cgroup", used: "memory.current", limits: []string{"memory.max", "memory.high"}}
+	cgroupV2 = cgroupLayout{root: "/sys/fs/cgroup", limits: []string{"memory.max", "memory.high"}}
 )
 
 // enclosingLimits walks from the cgroup `group` up to the root, and returns each memory limit that is at most the
 // machine's total. Under LXD the two are equal, because /proc/meminfo shows the container's limit.
 // The root is included because a container often sees its cgroup under the host's name but has it
 // mounted as the root.
-func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all []Memory) {
+func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all []int64) {
 	for group = path.Join("/", group); ; group = path.Dir(group) {
 		for _, name := range g.limits {
 			limit, isSet := numberIn(fsys, path.Join(g.root, group, name))
-			if !isSet || limit > machine {
-				continue
+			if isSet && limit <= machine {
+				all = append(all, limit)
 			}
-			used, isKnown := numberIn(fsys, path.Join(g.root, group, g.used))
-			if !isKnown {
-				used = limit
-			}
-			all = append(all, Memory{Free: max(limit-used, 0), Total: limit})
 		}
 		if group == "/" {
 			return g.withInherited(fsys, all, machine)
@@ -72,16 +62,16 @@ func (g cgroupLayout) enclosingLimits(fsys FS, group string, machine int64) (all
 }
 
 // withInherited adds the limit of the cgroups above the mounted root, if it is lower than all others. A container
-// cannot see those cgroups, and only version 1 reports their limit. Their use is unknown.
-func (g cgroupLayout) withInherited(fsys FS, all []Memory, machine int64) []Memory {
+// cannot see those cgroups, and only version 1 reports their limit.
+func (g cgroupLayout) withInherited(fsys FS, all []int64, machine int64) []int64 {
 	if g.inherited == "" {
 		return all
 	}
 	limit, isSet := numberAfter(readPseudo(fsys, path.Join(g.root, "memory.stat")), g.inherited, 63)
-	if !isSet || limit > machine || slices.ContainsFunc(all, func(m Memory) bool { return m.Total <= limit }) {
+	if !isSet || limit > machine || slices.ContainsFunc(all, func(other int64) bool { return other <= limit }) {
 		return all
 	}
-	return append(all, Memory{Total: limit})
+	return append(all, limit)
 }
 
 func numberIn(fsys FS, name string) (int64, bool) {
@@ -89,7 +79,7 @@ func numberIn(fsys FS, name string) (int64, bool) {
 	return int64(n), err == nil
 }
 
-// kibibytesOf finds a line such as "MemFree: 12 kB" by its label and returns the value in bytes, or 0 if there is
+// kibibytesOf finds a line such as "MemTotal: 12 kB" by its label and returns the value in bytes, or 0 if there is
 // no such line.
 func kibibytesOf(info, label string) int64 {
 	n, _ := numberAfter(info, label, 50)

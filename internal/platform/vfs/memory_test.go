@@ -23,30 +23,28 @@ func kernelWith(t *testing.T, files map[string]string) vfs.FS {
 }
 
 func TestMemories(t *testing.T) {
-	machine := vfs.Memory{Free: 400 << 10, Total: 1000 << 10}
+	const machine = 1000 << 10
 	for name, c := range map[string]struct {
 		files map[string]string
-		want  []vfs.Memory
+		want  []int64
 	}{
 		"a limit that is shown as the machine's memory": {map[string]string{"/proc/self/cgroup": "0::/\n",
-			"/sys/fs/cgroup/memory.max": "1024000\n"}, []vfs.Memory{machine, {0, 1024000}}},
-		"no limit": {map[string]string{"/proc/self/cgroup": "0::/a\n", "/sys/fs/cgroup/a/memory.max": "max\n"}, []vfs.Memory{machine}},
+			"/sys/fs/cgroup/memory.max": "1024000\n"}, []int64{machine, 1024000}},
+		"no limit": {map[string]string{"/proc/self/cgroup": "0::/a\n", "/sys/fs/cgroup/a/memory.max": "max\n"}, []int64{machine}},
 		"a pod's limit, and a service's own": {map[string]string{"/proc/self/cgroup": "0::/pod/app\n",
-			"/sys/fs/cgroup/pod/memory.max": "9000\n", "/sys/fs/cgroup/pod/memory.current": "8000\n",
-			"/sys/fs/cgroup/pod/app/memory.high": "5000\n", "/sys/fs/cgroup/pod/app/memory.current": "5100\n",
-		}, []vfs.Memory{machine, {0, 5000}, {1000, 9000}}},
+			"/sys/fs/cgroup/pod/memory.max":      "9000\n",
+			"/sys/fs/cgroup/pod/app/memory.high": "5000\n",
+		}, []int64{machine, 5000, 9000}},
 		"version 1, mounted as the root": {map[string]string{"/proc/self/cgroup": "5:cpu:/\n4:memory:/docker/1f\n0::/\n",
-			"/sys/fs/cgroup/memory/memory.limit_in_bytes": "7000\n", "/sys/fs/cgroup/memory/memory.usage_in_bytes": "2000\n",
-			"/sys/fs/cgroup/memory/memory.stat": "hierarchical_memory_limit 7000\n",
-		}, []vfs.Memory{machine, {5000, 7000}}},
+			"/sys/fs/cgroup/memory/memory.limit_in_bytes": "7000\n",
+			"/sys/fs/cgroup/memory/memory.stat":           "hierarchical_memory_limit 7000\n",
+		}, []int64{machine, 7000}},
 		"version 1 with a limit above the container": {map[string]string{"/proc/self/cgroup": "4:memory:/ecs/task/1f\n",
 			"/sys/fs/cgroup/memory/memory.stat": "cache 1\nhierarchical_memory_limit 6000\nhierarchical_memsw_limit 9000\n",
-		}, []vfs.Memory{machine, {0, 6000}}},
+		}, []int64{machine, 6000}},
 		"version 1 without a limit": {map[string]string{"/proc/self/cgroup": "4:memory:/\n",
 			"/sys/fs/cgroup/memory/memory.stat":           "hierarchical_memory_limit 9223372036854771712\n",
-			"/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n"}, []vfs.Memory{machine}},
-		"a limit whose use is unknown": {map[string]string{"/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/memory.max": "7000\n"},
-			[]vfs.Memory{machine, {0, 7000}}},
+			"/sys/fs/cgroup/memory/memory.limit_in_bytes": "9223372036854771712\n"}, []int64{machine}},
 	} {
 		c.files["/proc/meminfo"] = meminfo
 		if got := vfs.MemoryLimits(kernelWith(t, c.files)); !slices.Equal(got, c.want) {
@@ -56,7 +54,7 @@ func TestMemories(t *testing.T) {
 	if got := vfs.MemoryLimits(vfs.NewMem(1)); got != nil {
 		t.Errorf("a system that does not tell has %v", got)
 	}
-	if got := vfs.MemoryLimits(vfs.OS{}); runtime.GOOS == "linux" && (len(got) == 0 || got[0].Free == 0 || got[0].Free > got[0].Total) {
+	if got := vfs.MemoryLimits(vfs.OS{}); runtime.GOOS == "linux" && (len(got) == 0 || got[0] <= 0) {
 		t.Errorf("this machine has %v", got)
 	}
 }
@@ -66,8 +64,8 @@ func FuzzMemories(f *testing.F) {
 	f.Fuzz(func(t *testing.T, info, groups, limit string) {
 		files := map[string]string{"/proc/meminfo": info, "/proc/self/cgroup": groups, "/sys/fs/cgroup/memory.max": limit}
 		for _, m := range vfs.MemoryLimits(kernelWith(t, files)) {
-			if m.Free < 0 || m.Total < 0 {
-				t.Errorf("%+v", m)
+			if m < 0 {
+				t.Errorf("a limit of %d bytes", m)
 			}
 		}
 	})

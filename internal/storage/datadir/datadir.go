@@ -155,7 +155,6 @@ type Dir struct {
 	wanted                       chan struct{}  // look at the ring
 	freed                        chan struct{}  // the ring has space again, or the directory stopped
 	doubt                        chan struct{}  // look at the free space
-	filled                       chan struct{}  // appends have taken memory
 	send                         chan struct{}  // some log has much that the disk has not begun with
 	asks                         chan chan bool // for a checkpoint now; not buffered
 	// asideTurn is held while the file of entries put aside is changed.
@@ -270,10 +269,9 @@ func Open(o Options) (*Dir, error) {
 	d.sweeper = slowDeleter{d: d, queue: make(chan doomed, slowDeletesMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
-	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)
+	d.forLogs.Cache = &log.Cache{}
 	d.forLogs.Appended, d.forLogs.Buffers = d.Appended, &log.WriteBuffers{}
 	d.forLogs.MayStoreChecksums = d.mayStoreChecksums.Load
-	d.filled = signal()
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)

@@ -14,7 +14,6 @@ func (d *Dir) start() {
 	d.group.Go(d.runBulk)
 	d.group.Go(d.runCheckpoint)
 	d.group.Go(d.runSpace)
-	d.group.Go(d.runMemory)
 	d.group.Go(d.runWriteback)
 	d.group.Go(d.sweeper.run)
 }
@@ -146,18 +145,6 @@ func (d *Dir) runSpace() {
 		}
 		if err := d.look(); err != nil {
 			d.o.Log.Warn("cannot determine the free disk space", "error", err)
-		}
-	}
-}
-
-// runMemory is the goroutine that takes history out of the page cache when appends need the memory.
-func (d *Dir) runMemory() {
-	for {
-		select {
-		case <-d.ctx.Done():
-			return
-		case <-d.filled:
-			d.forLogs.Kept.GiveBack()
 		}
 	}
 }

@@ -16,9 +16,6 @@ const (
 	spaceEvery = time.Second
 )
 
-// memoryStep is after how many appended bytes the history in the page cache may have to make room.
-const memoryStep = 8 << 20
-
 // reserve is the free space that is kept, in bytes.
 func (d *Dir) reserve() int64 {
 	if d.o.ReserveBytes > 0 {
@@ -58,9 +55,7 @@ func (d *Dir) look() error {
 // Spend counts appended bytes that are not submitted; Submit counts its own. A fast writer could
 // use up the whole reserve between two regular looks.
 func (d *Dir) Spend(bytes int64) {
-	if appended := d.appended.Add(bytes); appended/memoryStep != (appended-bytes)/memoryStep {
-		clock.Signal(d.filled)
-	}
+	d.appended.Add(bytes)
 	if d.credit.Add(-bytes) < 0 {
 		d.lookSoon()
 	}

@@ -1,24 +1,18 @@
 package log
 
 import (
+	"slices"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
 )
 
-// A consumer of old data would fill the page cache with bytes that are never read again, and evict the bytes that
-// all other consumers need. The data that a reader loaded from disk is therefore dropped from the page cache at its
-// next fetch, by which time the bytes have left the socket. The data stays if memory is free (see KeptHistory). All
-// of this is only advice to the kernel: responses do not change, and a wrong guess costs one disk read.
+// A reader of old data shares the disk with the producers' fsyncs. This file detects such a reader, and loads its data in
+// small pieces while records are written. The kernel alone decides how long the data stays cached (decisions/0060).
 
 const (
-	// tailBytes is the size of the newest part of a log, which is never dropped from the page cache.
+	// tailBytes is the size of the newest part of a log, whose readers never count as cold.
 	tailBytes = 64 << 20
-	// nearBytes is the distance within which a second reader counts as following the first. Data stays in the page
-	// cache for such a reader. A reader that has stopped soon falls further back.
-	nearBytes = 64 << 20
-	// dropUnit is the largest allocation unit of the page cache. The kernel drops only whole units.
-	dropUnit = 2 << 20
 	// probeAhead is how far ahead of a read the page cache is probed. The distance exceeds the read-ahead of the
 	// kernel and of the sender, so the reader's own reads do not affect the result.
 	probeAhead = 4 << 20
@@ -29,16 +23,11 @@ const (
 // coldReader tracks the progress of one reader through old data in a segment. Readers are anonymous, so a read that
 // starts where an earlier read ended is attributed to the same reader.
 type coldReader struct {
-	next      kafka.Offset // the offset at which the reader's last read ended
-	base, end kafka.Offset // the offset range of the segment
-	size      int64        // the size of the segment in bytes
-	at        int64        // the file position at which the last read began
-	probed    int64        // the file position up to which the page cache has been probed
-	// The bytes [coldFrom, coldTo) had to be loaded from disk, and have not yet been dropped from the page cache.
-	coldFrom, coldTo int64
-	// coldNext is the value of coldTo for the next segment, handed over by a reader that is further ahead.
-	coldNext int64
-	writes   writesSeen
+	next   kafka.Offset // the offset at which the reader's last read ended
+	base   kafka.Offset // the base offset of the segment
+	probed int64        // the file position up to which the page cache has been probed
+	coldTo int64        // the file position up to which the bytes probably come from the disk
+	writes writesSeen
 }
 
 // writesSeen holds the data directory's count of appended bytes as a reader last saw it, and the time at which the
@@ -48,64 +37,21 @@ type writesSeen struct {
 	grewAt   time.Time
 }
 
-// byteRange is the range of bytes [from, to) in the segment with the base offset `base`.
-type byteRange struct {
-	base     kafka.Offset
-	from, to int64
-}
-
 // coldReaders lists the readers of a log's old data. The reader that read most recently comes last.
 type coldReaders []coldReader
 
-// resume removes and returns the reader that continues at `offset`, or a new reader if none does. The offset lies
-// at `position` in the segment `base`. The result `drop` is the data that the reader loaded from disk and that no
-// other reader needs.
-func (all *coldReaders) resume(offset, base kafka.Offset, position int64) (w coldReader, drop byteRange) {
-	w = coldReader{base: base, at: position}
-	for i, old := range *all {
-		if old.next != offset {
-			continue
-		}
-		*all = append((*all)[:i], (*all)[i+1:]...)
-		drop = byteRange{old.base, old.coldFrom, old.coldTo}
-		w.writes = old.writes
-		passed := old.coldTo
-		if old.base == base {
-			passed, drop.to = position, min(position-position%dropUnit, old.coldTo)
-			w.probed, w.coldFrom, w.coldTo = old.probed, max(drop.to, old.coldFrom), old.coldTo
-			w.coldNext = old.coldNext
-		} else {
-			w.coldTo = old.coldNext
-		}
-		if drop.from < drop.to && all.handOver(drop, passed) {
-			drop = byteRange{}
-		}
-		break
+// resume removes and returns the reader that continues at `offset` in the segment `base`, or a new reader if none does.
+func (all *coldReaders) resume(offset, base kafka.Offset) coldReader {
+	i := slices.IndexFunc(*all, func(w coldReader) bool { return w.next == offset })
+	if i < 0 {
+		return coldReader{base: base}
 	}
-	return w, drop
-}
-
-// handOver assigns the cached range s to the readers that are at most nearBytes before the position `passed`, and
-// reports whether there are any. Those readers drop the range later.
-func (all coldReaders) handOver(s byteRange, passed int64) (needed bool) {
-	for i := range all {
-		switch w := &all[i]; {
-		case w.base == s.base && w.at < s.to && passed-w.at <= nearBytes:
-			w.markCold(max(s.from, w.at), s.to)
-			needed = true
-		case w.end == s.base && w.size-w.at+passed <= nearBytes:
-			w.coldNext, needed = max(w.coldNext, s.to), true
-		}
+	w := (*all)[i]
+	*all = slices.Delete(*all, i, i+1)
+	if w.base != base {
+		return coldReader{base: base, writes: w.writes}
 	}
-	return needed
-}
-
-// markCold records that the bytes [from, to) were loaded from disk.
-func (w *coldReader) markCold(from, to int64) {
-	if w.coldFrom >= w.coldTo {
-		w.coldFrom = from - from%dropUnit
-	}
-	w.coldTo = max(w.coldTo, to)
+	return w
 }
 
 // add appends a reader to the list. If the list is full, the least recently active reader is dropped.
@@ -126,28 +72,21 @@ func (l *Log) historyLocked(s *Segment) int64 {
 	return max(0, s.size-max(tail, 0))
 }
 
-// enter prepares a read of up to maxBytes at a file position. It drops the reader's earlier data from the page
-// cache, and checks whether the next data is cached before the read itself loads that data.
+// enter prepares a read of up to maxBytes at a file position. It checks whether the next data is cached before the
+// read itself loads that data.
 func (r *reading) enter(position, maxBytes int64) {
-	if position >= r.history && !r.swept {
-		return
-	}
-	r.l.mu.Lock()
-	w, drop := r.l.mu.cursors.sweeps.resume(r.from, r.s.base, position)
-	r.l.mu.Unlock()
-	if drop.from < drop.to {
-		r.l.kept.leave(r.l, drop)
-	}
 	if position >= r.history {
 		return
 	}
+	r.l.mu.Lock()
+	w := r.l.mu.cursors.sweeps.resume(r.from, r.s.base)
+	r.l.mu.Unlock()
 	if end := min(position+maxBytes, r.history); end > w.probed {
 		w.probed = min(end+probeAhead, r.history)
 		if !r.s.cached(w.probed - 1) {
-			w.markCold(position, w.probed)
+			w.coldTo = w.probed
 		}
 	}
-	w.end, w.size = r.end, r.size
 	r.sweep, r.sweeping = w, true
 }
 
@@ -189,14 +128,6 @@ func (s *Segment) readAhead(off, n int64) {
 	s.beforeRead(off, off+n)
 	if f, err := s.open(); err == nil { // if the open fails, the actual read reports the error
 		f.ReadAhead(off, n)
-		s.done()
-	}
-}
-
-func (s *Segment) drop(off, n int64) {
-	defer s.revokePages(off, off+n)
-	if f, err := s.open(); err == nil {
-		f.DropCache(off, n)
 		s.done()
 	}
 }

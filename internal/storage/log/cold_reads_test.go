@@ -1,8 +1,6 @@
 package log_test
 
 import (
-	"errors"
-	"fmt"
 	"testing"
 
 	"holdfast/internal/platform/vfs"
@@ -14,8 +12,6 @@ const (
 	mib = 1 << 20
 	// In these tests, each offset holds one batch of slightly less than 1 MiB.
 	historyBatches, tailBatches = 160, 64
-	// headroom is the memory, in MiB, that reads of old data leave free on a small machine.
-	headroom = 64
 )
 
 // cacheFS simulates the page cache in units of 1 MiB, and counts calls.
@@ -23,9 +19,6 @@ type cacheFS struct {
 	vfs.FS
 	held                   map[piece]bool
 	probes, drops, fetched int
-	// `memory` is the machine's memory in MiB, or 0 if /proc/meminfo is unavailable. `others` is the memory in use
-	// apart from `held`.
-	memory, others int
 }
 
 type piece struct {
@@ -39,12 +32,6 @@ type cacheFile struct {
 }
 
 func (c *cacheFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
-	if name == "/proc/meminfo" && c.memory > 0 {
-		text := fmt.Appendf(nil, "MemTotal: %d kB\nMemFree: %d kB\n", c.memory<<10, max(c.memory-c.others-len(c.held), 0)<<10)
-		if err := errors.Join(c.MkdirAll("/proc"), vfs.WritePrivateFile(c.FS, name, text)); err != nil {
-			return nil, err
-		}
-	}
 	f, err := c.FS.OpenFile(name, flag)
 	if err != nil {
 		return nil, err
@@ -84,7 +71,6 @@ func TestHistory(t *testing.T) {
 	c := &cacheFS{FS: newMem(1)}
 	o := testOptions(c)
 	o.Config.SegmentBytes = 100 * mib
-	o.Kept = log.NewKeptHistory(c)
 	l, err := log.Create(o)
 	must(t, err)
 	defer l.Close()
@@ -105,87 +91,22 @@ func TestHistory(t *testing.T) {
 		l.ForgetReaders()
 		t.Run(name, test)
 	}
-	const all, edges = historyBatches + tailBatches, 10 // Pieces at segment boundaries may stay cached or be counted twice.
+	const all, edges = historyBatches + tailBatches, 10 // Pieces at segment boundaries may be counted twice.
 
-	run("what was read once is dropped, and the tail stays", func(t *testing.T) {
+	run("only the first reader waits for the disk", func(t *testing.T) {
 		if cold := pass(t, 0); cold < historyBatches/2-1 || cold > historyBatches/2+1 {
-			t.Errorf("%d reads were cold", cold)
+			t.Errorf("%d reads were cold, want about %d", cold, historyBatches/2)
 		}
-		if len(c.held) > tailBatches+edges || c.fetched > all+edges {
-			t.Errorf("%d MiB were read from the disk, and %d are in memory", c.fetched, len(c.held))
+		if c.probes > historyBatches/4 {
+			t.Errorf("%d probes for %d MiB, want at most one for 4 MiB", c.probes, historyBatches)
 		}
-		if c.probes > historyBatches/4 || c.drops > historyBatches/2+2 {
-			t.Errorf("%d probes and %d drops for %d MiB", c.probes, c.drops, historyBatches)
-		}
-		before := *c
-		if cold := pass(t, historyBatches+1); cold > 0 || c.fetched > before.fetched || c.probes > before.probes || c.drops > before.drops {
-			t.Errorf("a reader of the tail costs %d MiB, %d probes and %d drops",
-				c.fetched-before.fetched, c.probes-before.probes, c.drops-before.drops)
+		if cold := pass(t, 0); cold > 0 || c.fetched > all+edges || c.drops > 0 {
+			t.Errorf("a second reader had %d cold reads, after %d drops; %d MiB came from the disk, want %d", cold, c.drops, c.fetched, all)
 		}
 	})
-	run("what was in memory stays", func(t *testing.T) {
-		for base := kafka.Offset(0); base < all; base += 100 {
-			for at := range int64(100) {
-				c.held[piece{segmentFile(base, ".log"), at}] = true
-			}
-		}
-		if cold := pass(t, 0); cold > 0 || c.drops > 0 {
-			t.Errorf("%d reads were cold, and there were %d drops", cold, c.drops)
-		}
-	})
-	for name, distance := range map[string]kafka.Offset{"side by side": 0, "one behind the other": 20} {
-		run("two readers share what comes from the disk, "+name, func(t *testing.T) {
-			var first, second kafka.Offset
-			c.read(t, l, &second)
-			for second < l.End() {
-				if first < l.End() {
-					c.read(t, l, &first)
-				}
-				if first >= second+distance || first == l.End() {
-					c.read(t, l, &second)
-				}
-			}
-			if len(c.held) > tailBatches+edges || c.fetched > all+edges {
-				t.Errorf("%d MiB were read from the disk, and %d are in memory", c.fetched, len(c.held))
-			}
-		})
-	}
-	run("a reader that has gone holds little", func(t *testing.T) {
-		c.read(t, l, new(kafka.Offset))
-		if pass(t, 0); len(c.held) > 2*tailBatches+edges {
-			t.Errorf("%d MiB are in memory", len(c.held))
-		}
-	})
-	run("history stays while memory is free, and is the first to go", func(t *testing.T) {
-		c.memory = 400
-		pass(t, 0)
-		if fetched := c.fetched; pass(t, 0) > 0 || c.fetched > fetched {
-			t.Errorf("a second reader costs %d MiB", c.fetched-fetched)
-		}
-		if o.Kept.GiveBack(); c.drops > 0 {
-			t.Errorf("%d drops with free memory", c.drops)
-		}
-		c.others = c.memory - headroom - len(c.held) + 50
-		before := len(c.held)
-		if o.Kept.GiveBack(); before-len(c.held) < 50 || before-len(c.held) > 54 {
-			t.Errorf("%d MiB were given back, and 50 were needed", before-len(c.held))
-		}
-		c.others = c.memory
-		o.Kept.GiveBack()
-		if fetched := c.fetched; len(c.held) > tailBatches+edges || pass(t, historyBatches+1) > 0 || c.fetched > fetched {
-			t.Errorf("%d MiB are in a full memory, and the tail costs %d", len(c.held), c.fetched-fetched)
-		}
-	})
-	run("of more than fits, the beginning stays", func(t *testing.T) {
-		const room = 80
-		c.memory = headroom + room
-		pass(t, 0)
-		if len(c.held) > room+tailBatches+edges {
-			t.Errorf("%d MiB are in memory", len(c.held))
-		}
-		fetched := c.fetched
-		if pass(t, 0); c.fetched-fetched > historyBatches-room+2*edges {
-			t.Errorf("a second reader costs %d MiB", c.fetched-fetched)
+	run("a reader of the tail costs no probe", func(t *testing.T) {
+		if cold := pass(t, historyBatches+1); cold > 0 || c.probes > 0 {
+			t.Errorf("%d cold reads and %d probes, want none", cold, c.probes)
 		}
 	})
 	run("readers are remembered up to a limit", func(t *testing.T) {

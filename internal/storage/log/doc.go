@@ -104,8 +104,7 @@
 //	write_buffers.go  memory in which small batches are collected
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
-//	cold_reads.go  readers of what is not in memory, and what they leave there
-//	cold_reads_kept.go what of that stays while memory is free
+//	cold_reads.go  readers of what is not in memory
 //	empty.go       what consumers get of batches without records
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since

@@ -105,8 +105,6 @@ type Options struct {
 	Buffers *WriteBuffers
 	// Cache, when set, is shared with other logs. Otherwise the log has its own.
 	Cache *Cache
-	// Kept, when set, lets history stay in the page cache while memory is free.
-	Kept *KeptHistory
 	// Appended, when set, grows while records are written to this disk. Then history is read in small pieces.
 	Appended func() int64
 	// Pieces, when set, counts the parts of large syncs that the disk has finished.
@@ -159,7 +157,6 @@ type Log struct {
 	files       *Files
 	buffers     *WriteBuffers
 	cache       *Cache
-	kept        *KeptHistory
 	allAppended func() int64
 
 	mayStoreChecksums func() bool // see Options
@@ -239,7 +236,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, buffers: o.Buffers, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
-	l.stamp, l.kept, l.allAppended, l.mayStoreChecksums = o.Stamp, o.Kept, o.Appended, o.MayStoreChecksums
+	l.stamp, l.allAppended, l.mayStoreChecksums = o.Stamp, o.Appended, o.MayStoreChecksums
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
 	}

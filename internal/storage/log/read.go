@@ -76,8 +76,7 @@ type reading struct {
 	ended int64
 	// history is where the tail of the log begins in the segment; see cold_reads.go.
 	history  int64
-	swept    bool // somebody reads the history of the log
-	sweeping bool // this read does
+	sweeping bool // this read begins before the tail
 	sweep    coldReader
 	// prefetches is true if cold bytes are loaded in small pieces, because producers share the disk.
 	prefetches bool
@@ -219,8 +218,7 @@ func (l *Log) beginRead(q readRequest) (reading, error) {
 	s := floorSegment(l.mu.segments, from)
 	s.Retain()
 	return reading{l: l, s: s, readRequest: q, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
-		cuts: l.mu.cuts, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s),
-		swept: len(l.mu.cursors.sweeps) > 0}, nil
+		cuts: l.mu.cuts, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s)}, nil
 }
 
 // floorSegment is the segment that holds offset, which is not below the first.

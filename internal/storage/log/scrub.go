@@ -186,6 +186,9 @@ func (l *Log) noteResident(s *Segment) {
 	s.wasResident = resident
 }
 
+// dropUnit is the largest allocation unit of the page cache. The kernel drops only whole units.
+const dropUnit = 2 << 20
+
 // dropScrubbed takes [from, to) out of the page cache, where it would push out what readers want, unless it was there before.
 func (l *Log) dropScrubbed(s *Segment, from, to int64, done bool) {
 	from, to = from-from%dropUnit, to-to%dropUnit
@@ -197,6 +200,14 @@ func (l *Log) dropScrubbed(s *Segment, from, to int64, done bool) {
 	l.mu.Unlock()
 	if sealed && from < to {
 		s.drop(from, to-from)
+	}
+}
+
+func (s *Segment) drop(off, n int64) {
+	defer s.revokePages(off, off+n)
+	if f, err := s.open(); err == nil {
+		f.DropCache(off, n)
+		s.done()
 	}
 }
 

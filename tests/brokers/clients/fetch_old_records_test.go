@@ -60,8 +60,8 @@ func (f coldFile) ReadAhead(_, n int64) {
 }
 
 // A consumer with large fetches reads 84 MiB, of which the last 64 MiB count as the log's tail. The older 20 MiB
-// must be read ahead in small pieces and then dropped from the page cache.
-func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
+// must be read ahead in small pieces and stay in the page cache.
+func TestHistory_IsReadInPiecesAndStaysCached(t *testing.T) {
 	const records, size, mib = 168, 512 << 10, 1 << 20
 	value := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, size) }
 	brokertest.Bubble(t, func(t *testing.T) {
@@ -90,7 +90,7 @@ func TestHistory_IsReadInPiecesAndDropped(t *testing.T) {
 			}
 		}
 		ahead, dropped := disk.ahead.Load()/mib, disk.dropped.Load()/mib
-		if ahead < 20 || ahead > 26 || dropped != 20 || disk.tooLarge.Load() > 0 {
+		if ahead < 20 || ahead > 26 || dropped != 0 || disk.tooLarge.Load() > 0 {
 			t.Errorf("of 20 MiB of history %d were read ahead, in %d pieces that are too large, and %d were dropped",
 				ahead, disk.tooLarge.Load(), dropped)
 		}
