@@ -140,7 +140,7 @@ prove-oldest: # half an hour of new worlds, fuzzing and the suites that ran long
 prove-check: # whether the saved results allow a release: every promise has passed on this product code, and no suite has failed
 	@go run ./tests/prove -check
 
-bench: # against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (hours on a quiet machine; needs root)
+bench: # against Apache Kafka and the limit brokers; writes docs/reference/performance.md (hours on a quiet machine; needs root)
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a reproducible release in dist/; PLATFORMS=linux/amd64 builds one platform

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io/fs"
 	"os"
@@ -12,13 +11,12 @@ import (
 )
 
 const (
-	readmePath      = "README.md"
-	performancePath = "docs/reference/performance.md"
-	proofPath       = "docs/reference/proof.md"
+	readmePath = "README.md"
+	proofPath  = "docs/reference/proof.md"
 
 	// The README has two generated parts. Each lies between its own first mark and the next figuresEnd.
 	lossesBegin = "<!-- make gen copies these figures from the proof's page -->\n\n"
-	speedBegin  = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
+	pausesBegin = "<!-- make gen copies these pauses from the proof's page -->\n\n"
 	figuresEnd  = "\n<!-- end of the figures -->"
 )
 
@@ -50,67 +48,9 @@ const (
 	lossPart  = tableHead + "| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n\n" +
 		"In [this test](docs/reference/proof.md), a client uses `acks=all`, and all three brokers lose power after every 50 s of writes. " +
 		"Kafka loses what Linux has not yet written back, so its share depends on that interval.\n"
-	rateConditions = "\nThese figures are from [a benchmark without faults](docs/reference/performance.md#method). " +
-		"Each system has three brokers, which share two cores with a client that uses `acks=all`. " +
-		"The disks are simulated cloud volumes of 125 MB/s, and only Holdfast encrypts replication."
-	coldKafka = " Kafka was still getting faster when its warm-up ended, so its rates may be too low."
-	failover  = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
+	failover = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
 		"when it freezes, for FROZEN. [Other clients take longer](docs/guide/failover.md).\n"
 )
-
-// besideKafka returns the rows of the benchmark tables in `page` as load, figure, and the medians of the README's
-// three systems. It drops the tables that lack one of them.
-func besideKafka(page string) (rows [][]string) {
-	var head []string
-	for line := range strings.Lines(page) {
-		cells := strings.Split(strings.TrimSuffix(strings.TrimPrefix(line, "| "), " |\n"), " | ")
-		if cells[0] == "load" || !strings.HasPrefix(line, "|") {
-			head = cells
-			continue
-		}
-		var medians []string
-		for _, system := range []string{"Holdfast", "Kafka without fsync", "Kafka with fsync"} {
-			if i := slices.Index(head, system); i >= 0 && i < len(cells) {
-				median, _, _ := strings.Cut(cells[i], " ")
-				medians = append(medians, median)
-			}
-		}
-		if len(medians) == 3 {
-			rows = append(rows, slices.Concat(cells[:2], medians))
-		}
-	}
-	return rows
-}
-
-// benchmarkRows returns the README's table rows with the rate of each load, and the memory under the first load.
-func benchmarkRows(page string) string {
-	var load, rates, memory string
-	for _, row := range besideKafka(page) {
-		load = cmp.Or(row[0], load)
-		values := strings.Join(row[2:], " | ")
-		switch row[1] {
-		case "MB/s":
-			rates += fmt.Sprintf("| MB/s in %s | %s |\n", load, values)
-		case "memory, MB":
-			memory = cmp.Or(memory, fmt.Sprintf("| MB of memory in all brokers (Kafka's start script sets a heap of 1 GB each) | %s |\n",
-				values))
-		}
-	}
-	return rates + memory
-}
-
-// speedPart returns the README's part on rates, memory and failovers, with placeholders for the proven figures.
-func speedPart(performance string) string {
-	rows := benchmarkRows(performance)
-	if rows == "" {
-		return failover
-	}
-	text := tableHead + rows + rateConditions
-	if strings.Contains(performance, "Kafka had not levelled off") {
-		text += coldKafka
-	}
-	return text + "\n\n" + failover
-}
 
 // withProvenFigures replaces the placeholders of provenFigures in a text.
 func withProvenFigures(text, proof string) (string, error) {
@@ -124,12 +64,8 @@ func withProvenFigures(text, proof string) (string, error) {
 	return text, nil
 }
 
-// readme returns the repository's README with its figures updated from the results pages.
+// readme returns the repository's README with its figures updated from the page of test results.
 func readme(root fs.FS) ([]byte, error) {
-	performance, err := fs.ReadFile(root, performancePath)
-	if err != nil {
-		return nil, err
-	}
 	proof, err := fs.ReadFile(root, proofPath)
 	if err != nil {
 		return nil, err
@@ -138,7 +74,7 @@ func readme(root fs.FS) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, part := range []struct{ begin, text string }{{lossesBegin, lossPart}, {speedBegin, speedPart(string(performance))}} {
+	for _, part := range []struct{ begin, text string }{{lossesBegin, lossPart}, {pausesBegin, failover}} {
 		figures, err := withProvenFigures(part.text, string(proof))
 		if err != nil {
 			return nil, err

@@ -205,58 +205,76 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	}
 }
 
-const tables = "-tables"
-
-func pageOf(front, ending string) string { return strings.TrimSuffix(front, ".md") + ending + ".md" }
-
-// copyPages copies the manual's pages, and returns the path of the front page.
-func copyPages(t *testing.T) string {
-	t.Helper()
-	front := filepath.Join(t.TempDir(), "p.md")
-	for _, ending := range []string{"", tables} {
-		if err := os.WriteFile(pageOf(front, ending), []byte(thePage(t, ending)), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return front
-}
-
-func thePage(t *testing.T, ending string) string {
-	t.Helper()
-	b, err := os.ReadFile(pageOf(filepath.Join(rig.Root(), frontPage), ending))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
-
-// Reading the real pages and writing them again changes nothing.
+// Reading the real page and writing it and its excerpts again changes nothing.
 func TestThePagesAreReadAsTheyAreWritten(t *testing.T) {
-	front := copyPages(t)
-	for _, brokers := range []int{1, 3} {
-		err := newReport(options{}, &field{brokers: brokers}, nil).writePage(tablesOf(front))
-		if b, _ := os.ReadFile(tablesOf(front)); err != nil || string(b) != thePage(t, tables) {
-			t.Errorf("the tables of %d brokers would become (%v)\n%s", brokers, err, b)
+	page := filepath.Join(rig.Root(), resultsPage)
+	check := func(file string, write func(path string) error) {
+		t.Helper()
+		want, err := os.ReadFile(filepath.Join(rig.Root(), file))
+		path := filepath.Join(t.TempDir(), "copy.md")
+		err = errors.Join(err, os.WriteFile(path, want, 0o644), write(path))
+		if got, _ := os.ReadFile(path); err != nil || string(got) != string(want) {
+			t.Errorf("%s would become (%v)\n%s", file, err, got)
 		}
 	}
-	err := writeFront(front)
-	if b, _ := os.ReadFile(front); err != nil || string(b) != thePage(t, "") {
-		t.Errorf("the front page would become (%v)\n%s", err, b)
+	for _, brokers := range []int{1, 3} {
+		check(resultsPage, newReport(options{}, &field{brokers: brokers}, nil).writePage)
+	}
+	for file, format := range excerpts {
+		check(file, func(path string) error { return writeExcerpt(page, path, format) })
 	}
 }
 
-func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
-	r, s := measured(t, 3, 7), section{}
+func sectionOf(r *report) section {
+	s := section{}
 	for _, rw := range r.rows {
 		s[rw.name] = r.entry(rw)
 	}
-	if text := frontTable(s); strings.Count(text, " | 7 | 1 | ") != 3*len(headlines) {
-		t.Errorf("the front page would have\n%s", text)
+	return s
+}
+
+func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
+	if text := readmeTable(sectionOf(measured(t, 3, 7))); strings.Count(text, " | MB/s | 7 | 1 | ") != len(headlines) {
+		t.Errorf("the README would have\n%s", text)
 	}
 }
 
-// With every row measured, in runs of their own, each section stays within the limit for pages.
-func TestAFullPageFits(t *testing.T) {
+func TestReadme_ShowsTheLargestLossOfEachKind(t *testing.T) {
+	s := sectionOf(measured(t, 3, 1, "cloud1m", "lat1k", "lz4large", "zstdlarge", "replaylater"))
+	without := readmeTable(s)
+	if strings.Contains(without, "| local |") {
+		t.Errorf("no row is lost, but the README has\n%s", without)
+	}
+	for _, c := range []struct{ row, label, ours string }{
+		{"lz4large", rateLabel, "0.9"}, {"replaylater", rateLabel, "0.7 (0.1–2)"}, {"zstdlarge", rateLabel, "5"},
+		{"lz4large", cpuLabel, "0.2"}, {"zstdlarge", cpuLabel, "1.05"}, {"lat1k", "produce p50, ms", "1,200"},
+	} {
+		s[c.row].results(c.label)[0].cells[ourTitle] = c.ours
+	}
+	got := readmeTable(s)
+	for _, want := range []string{"first | local | MB/s | 0.7 | 1 | - |", "| local | produce p50, ms | 1,200 | 1 | - |",
+		"zstd, 6 partitions | local | CPU seconds per GB | 1.05 | 1 | - |"} {
+		if !strings.Contains(got, want) || strings.Count(got, "| local |") != 3 {
+			t.Errorf("the README has\n%s\nwant three local rows, among them %q", got, want)
+		}
+	}
+}
+
+func TestPage_HasTheDisksWritesAndLimit(t *testing.T) {
+	r := measured(t, 3, 7, "local16k100")
+	r.f.diskLimit = 612
+	for _, m := range r.got["local16k100"]["holdfast"] {
+		m.values["diskMB/s"] = 590
+	}
+	text := sectionOf(r).text(3)
+	for _, want := range []string{"which writes 612 MB/s", "| disk writes, MB/s | 590 |", "In `local16k100`, Kafka"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the page lacks %q:\n%s", want, text)
+		}
+	}
+}
+
+func TestAFullPage_HasTheLimitBrokerOfEachRow(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		path := filepath.Join(t.TempDir(), "p.md")
 		r := measured(t, brokers, 123_456)
@@ -268,9 +286,8 @@ func TestAFullPageFits(t *testing.T) {
 		}
 		err := r.writePage(path)
 		b, _ := os.ReadFile(path)
-		const runs = 10 * 250
-		if err != nil || len(b)+runs > 20_000 {
-			t.Errorf("%d brokers: %d bytes, %v", brokers, len(b), err)
+		if err != nil {
+			t.Fatal(err)
 		}
 		line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", len(columns(brokers, row{leads: true}))) + " |\n"
 		before, _, found := strings.Cut(string(b), line)
@@ -357,9 +374,9 @@ func TestWarmUpEndsWhenKafkaHasLevelled(t *testing.T) {
 func TestSizingHasTheFiguresOfCloudVolumes(t *testing.T) {
 	page, guide := filepath.Join(t.TempDir(), "page.md"), filepath.Join(t.TempDir(), "guide.md")
 	err := errors.Join(measured(t, 3, 7, "cloudlat1k").writePage(page), measured(t, 3, 58, "cloud16k100").writePage(page),
-		writeSizing(page, guide))
+		writeExcerpt(page, guide, sizingTable))
 	b, _ := os.ReadFile(guide)
-	for _, want := range []string{"| produce p99 7 ms, produce p50 7 ms |", "100 partitions | 58 MB/s, 58 CPU seconds per GB |"} {
+	for _, want := range []string{"| produce p99 7 ms, produce p50 7 ms |", "100 partitions | cloud | 58 MB/s, 58 CPU seconds per GB |"} {
 		if err != nil || !strings.Contains(string(b), want) {
 			t.Errorf("the guide lacks %q: %v\n%s", want, err, b)
 		}

@@ -86,6 +86,12 @@ type readTotals struct {
 	err         error
 }
 
+func (r *readTotals) add(pass measurement) {
+	if mb := pass.values["MB"]; mb > 0 {
+		r.mb, r.seconds = r.mb+mb, r.seconds+mb/pass.values["MB/s"]
+	}
+}
+
 // readAgain reads the whole topic repeatedly until ctx ends. It evicts the topic from the page cache after each
 // pass.
 func (f *field) readAgain(ctx context.Context, s *system, topic string, partitions int) (r readTotals) {
@@ -94,9 +100,7 @@ func (f *field) readAgain(ctx context.Context, s *system, topic string, partitio
 		if err != nil && ctx.Err() == nil {
 			return readTotals{err: err}
 		}
-		if pass := parse(line).values; pass["MB"] > 0 {
-			r.mb, r.seconds = r.mb+pass["MB"], r.seconds+pass["MB"]/pass["MB/s"]
-		}
+		r.add(parse(line))
 		cached, err := evict(s.dir, topic)
 		r.cached, r.err = r.cached+float64(cached)/1e6, err
 	}

@@ -12,7 +12,9 @@ import (
 const (
 	conditionsPrefix = "Conditions: "
 	encryptedWords   = "Holdfast encrypts replication"
-	// headlineSeconds is the shortest round whose result may appear on the summary page and in the README.
+	cloudWords       = "a simulated cloud volume for each broker"
+	notLevelledWords = "Kafka had not levelled off"
+	// headlineSeconds is the shortest round whose result may be a headline of the README.
 	headlineSeconds = 30
 )
 
@@ -20,9 +22,9 @@ var roundSeconds = regexp.MustCompile(`rounds of (\d+) s`)
 
 // conditions describes the network, the disk and the rounds with which this run has measured a benchmark.
 func (r *report) conditions(row row) string {
-	parts := []string{encryptedWords, "one disk with ext4 on a loop device"}
+	parts := []string{encryptedWords, fmt.Sprintf("one disk with ext4 on a loop device, which writes %s MB/s", plain(r.f.diskLimit))}
 	if row.cloud {
-		parts[1] = "a simulated cloud volume for each broker"
+		parts[1] = cloudWords
 	}
 	if r.f.brokers == 1 {
 		parts = parts[1:]
@@ -52,6 +54,14 @@ func (r *report) rounds(row row) string {
 }
 
 func (e *entry) isEncrypted() bool { return strings.Contains(e.conditions, encryptedWords) }
+
+// disks returns the kind of disk on which the result was measured.
+func (e *entry) disks() string {
+	if strings.Contains(e.conditions, cloudWords) {
+		return "cloud"
+	}
+	return "local"
+}
 
 // isHeadline reports whether the result was measured with encryption and long rounds. The entry may be nil.
 func (e *entry) isHeadline() bool {

@@ -14,9 +14,9 @@ func TestHeadlines_NeedEncryptionAndLongRounds(t *testing.T) {
 		encryptedWords + "; 3 rounds.":         false,
 		"unencrypted; 3 rounds of 30 s.":       false,
 	} {
-		cpu := line{cpuLabel, map[string]string{ourTitle: "12 (11–15)", trustedTitle: "10"}}
-		text := frontTable(section{"cloud1m": {conditions: conditions, lines: []line{cpu}}})
-		if strings.Contains(text, "by 1.20 with") != want {
+		rate := line{rateLabel, map[string]string{ourTitle: "12 (11–15)", kafkaTitle: "10"}}
+		text := readmeTable(section{"cloud1m": {conditions: conditions, lines: []line{rate}}})
+		if strings.Contains(text, "| 12 | 10 |") != want {
 			t.Errorf("%s\n%s", conditions, text)
 		}
 	}

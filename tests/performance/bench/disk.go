@@ -1,11 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/procfs/blockdevice"
@@ -23,6 +27,9 @@ var diskFigures = []figure{
 	{"bytes for each byte produced", "diskBytes/byte", "", nil},
 }
 
+// diskRate is the figure of the disk that the manual shows for every load.
+var diskRate = figure{"disk writes, MB/s", "diskMB/s", "", nil}
+
 // defaultFS is the file system of the manual's figures.
 const defaultFS = "ext4"
 
@@ -39,6 +46,32 @@ func workDir(o options, hasVolumes bool) (dir string, remove func() error, err e
 		return "", nil, fmt.Errorf("-fs %s: %w", o.fs, err)
 	}
 	return fs.Path(), fs.Remove, nil
+}
+
+// measureDisk sets diskLimit to the best of three tries, in each of which three writers make large, durable writes.
+func (f *field) measureDisk(ctx context.Context) error {
+	const tries, writers, blocks, blockBytes = 3, 3, 32, 8 << 20
+	for range tries {
+		var all sync.WaitGroup
+		var errs [writers]error
+		var files [writers]string
+		began := time.Now()
+		for i := range writers {
+			files[i] = filepath.Join(f.dir, fmt.Sprint("limit-", i))
+			dd := exec.CommandContext(ctx, "dd", "if=/dev/zero", "of="+files[i], "oflag=direct", "conv=fdatasync",
+				fmt.Sprint("bs=", blockBytes), fmt.Sprint("count=", blocks))
+			all.Go(func() { errs[i] = dd.Run() })
+		}
+		all.Wait()
+		f.diskLimit = max(f.diskLimit, writers*blocks*blockBytes/1e6/time.Since(began).Seconds())
+		for i, file := range files {
+			errs[i] = errors.Join(errs[i], os.Remove(file))
+		}
+		if err := errors.Join(errs[:]...); err != nil {
+			return fmt.Errorf("measure the disk's limit with dd: %w", err)
+		}
+	}
+	return nil
 }
 
 // disks lists block devices by their names in /proc/diskstats.
@@ -141,5 +174,8 @@ func (r *report) diskTable(b *strings.Builder) {
 	fmt.Fprintf(b, "### Writes to the disk\n\nTotals of all brokers on %s (%s). "+
 		"Pages that are still dirty when a load ends are not counted.\n",
 		strings.Join(r.f.disks, ", "), r.o.fs)
+	if r.f.diskLimit > 0 {
+		fmt.Fprintf(b, "The disk alone writes %s MB/s.\n", plain(r.f.diskLimit))
+	}
 	r.figureTable(b, func(row) []figure { return diskFigures })
 }

@@ -22,10 +22,6 @@ func everydayRows() []row {
 	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
 		{"end to end p99", "e2e.p99", "ms", nil}}
 	rows := []row{
-		{name: "second", title: "read throughput of a second consumer, on 2 GB that a first consumer has just read from disk",
-			rereads: true,
-			args:    strings.Fields("cons -total " + rereadRecords),
-			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"first consumer, MB/s", "first", "", nil}}},
 		historyRow(),
 		{name: "latafter", title: "latency of writing 10,000 records of 1 KiB a second, right after a burst of writes at full " +
 			"speed", figures: latency,
@@ -46,35 +42,6 @@ func everydayRows() []row {
 		row{name: "sync500", title: "500 producers write records of 100 B to 500 partitions, and wait for each acknowledgement",
 			brokers: []int{3}, partitions: 500, systems: defaults, args: strings.Fields("sync -clients 500 -size 100 -warm 5s"),
 			figures: []figure{{"requests/s", "req/s", "", noLower}, {"CPU µs per request", "brokerCPUus/req", "", noHigher}}})
-}
-
-// rereadRecords is the number of 1 KiB records that the second-reader benchmark reads. They fit into the page
-// cache.
-const rereadRecords = "2000000"
-
-// secondReader evicts a topic from the page cache, and then measures two consecutive reads of the whole topic.
-func (r row) secondReader(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
-	remove, err := s.makeTopic(ctx, rig.Topic{Name: topic, Partitions: int32(r.partitions), Replicas: 1, Configs: s.configs})
-	if err != nil {
-		return measurement{}, err
-	}
-	defer func() { f.freed = time.Now() }()
-	defer remove()
-	fill := strings.Fields("prod -size 1024 -linger 5ms -warm 0s -total " + rereadRecords)
-	if _, err := f.kbenchOn(ctx, s, topic, r.partitions, fill); err != nil {
-		return measurement{}, err
-	}
-	if _, err := evict(s.dir, topic); err != nil {
-		return measurement{}, err
-	}
-	first, err := f.kbenchOn(ctx, s, topic, r.partitions, r.args)
-	if err != nil {
-		return measurement{}, err
-	}
-	second, err := f.kbenchOn(ctx, s, topic, r.partitions, r.args)
-	m := parse(second)
-	m.values["first"] = parse(first).values["MB/s"]
-	return m, err
 }
 
 // firstLatencies starts a new cluster on simulated cloud volumes whose speed is limited from the start, and

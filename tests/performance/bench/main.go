@@ -2,7 +2,7 @@
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
 // The first rows are loaded by Kafka's own tools and by kcat (clients.go), the others by kbench.
-// It replaces the rows that it has measured in docs/reference/performance*.md, and the plot in
+// It replaces the rows that it has measured in docs/reference/performance.md, the README, the sizing guide and
 // docs/reference/plots, and writes everything that it measured to bin/bench. Figures of a single block, and those of
 // a Kafka whose warm-up was cut short, are only there.
 //
@@ -74,12 +74,12 @@ func main() {
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a sustained load")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
-	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; the other clients' runs are in proportion")
+	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; other clients and replays are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
 	flag.DurationVar(&o.warm, "warm", warmMax, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
 	flag.DurationVar(&o.sustain, "sustain", 10*time.Minute, "length of the row with retention")
-	flag.StringVar(&o.out, "out", frontPage, "the front page, below the repository's root; the page with the tables lies beside it")
+	flag.StringVar(&o.out, "out", resultsPage, "the page of results, below the repository's root")
 	flag.BoolVar(&o.print, "print", false, "print only")
 	flag.Func("beside", "comma-separated other builds of Holdfast, measured in the same blocks", func(list string) error {
 		o.beside = append(o.beside, strings.Split(list, ",")...)
@@ -195,14 +195,19 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) (err err
 	if err := f.findDisks(); err != nil {
 		return err
 	}
+	if f.volumes == nil && f.disks != nil {
+		if err := f.measureDisk(ctx); err != nil {
+			return err
+		}
+	}
 	r := newReport(o, f, f.runnable(rows))
 	err = r.all(ctx, f)
 	fmt.Println(r.full())
 	return err
 }
 
-// frontPage is the manual's page.
-const frontPage = "docs/reference/performance.md"
+// resultsPage is the manual's page.
+const resultsPage = "docs/reference/performance.md"
 
 // write stores the full report, and brings the pages up to date.
 func (r *report) write() error {
@@ -220,24 +225,24 @@ func (r *report) write() error {
 	if r.o.fs != defaultFS || r.o.loopback {
 		return nil
 	}
-	front := r.o.out
-	if !filepath.IsAbs(front) {
-		front = filepath.Join(rig.Root(), front)
+	page := r.o.out
+	if !filepath.IsAbs(page) {
+		page = filepath.Join(rig.Root(), page)
 	}
-	page := tablesOf(front)
 	for name, picture := range r.plots() {
 		path := filepath.Join(filepath.Dir(page), "plots", name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(picture), 0o644)); err != nil {
 			return err
 		}
 	}
-	if err := r.writePage(page); err != nil || r.f.brokers == 1 {
+	err := r.writePage(page)
+	if err != nil || r.o.out != resultsPage {
 		return err
 	}
-	if err := writeFront(front); err != nil || r.f.volumes == nil || r.o.out != frontPage {
-		return err
+	for file, format := range excerpts {
+		err = errors.Join(err, writeExcerpt(page, filepath.Join(rig.Root(), file), format))
 	}
-	return writeSizing(page, filepath.Join(rig.Root(), "docs", "guide", "sizing.md"))
+	return err
 }
 
 // all measures first what starts brokers of its own, while nothing else runs, and then the loads.
@@ -252,6 +257,9 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if err := f.start(ctx, r.rows); err != nil {
 		return err
 	}
+	if err := r.prepareReplays(ctx, f); err != nil {
+		return err
+	}
 	if err := f.warm(ctx, r.o.warm, r.rows); err != nil {
 		return err
 	}
@@ -260,7 +268,12 @@ func (r *report) all(ctx context.Context, f *field) error {
 			return err
 		}
 	}
-	return r.run(ctx, f, loaded)
+	// The prepared replays come first, before other loads evict their topics.
+	err := r.run(ctx, f, func(r row) bool { return r.replay == replayLater })
+	if ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, r.run(ctx, f, func(r row) bool { return loaded(r) && r.replay != replayLater }))
 }
 
 var errInterrupted = errors.New("interrupted")
@@ -278,7 +291,7 @@ func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) (fail
 					continue
 				}
 				began := time.Now()
-				m, err := f.round(ctx, row, s, fmt.Sprintf("b%d-%s-%s", block, row.name, s.name))
+				m, err := f.round(ctx, row, s, roundTopic(block, row, s))
 				if ctx.Err() != nil {
 					return errors.Join(failures, errInterrupted)
 				}
@@ -295,6 +308,10 @@ func (r *report) run(ctx context.Context, f *field, wanted func(row) bool) (fail
 		}
 	}
 	return failures
+}
+
+func roundTopic(block int, row row, s *system) string {
+	return fmt.Sprintf("b%d-%s-%s", block, row.name, s.name)
 }
 
 // round measures a row once, while only the system s runs.

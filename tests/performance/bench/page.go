@@ -20,9 +20,6 @@ import (
 // broker's speed.
 var reportOnly = []string{"rounds", "wraps"}
 
-// tablesOf returns the path of the page with the result tables, given the path of the summary page.
-func tablesOf(front string) string { return strings.TrimSuffix(front, ".md") + "-tables.md" }
-
 // sectionMarkers returns the two HTML comments that enclose the generated section of a results page.
 func sectionMarkers(brokers int) (start, end string) {
 	return fmt.Sprintf("<!-- written by tests/performance/bench -brokers %d; do not edit between these lines -->", brokers),
@@ -111,11 +108,9 @@ func (s section) text(brokers int) string {
 				runs.add(e.run, row.name)
 			}
 		}
-		switch {
-		case len(runs.keys) == 0 || brokers == 1:
-		case isEncrypted:
-			lines = append(lines, "### Encrypted replication", "")
-		default:
+		if len(runs.keys) > 0 && brokers == 1 {
+			lines = append(lines, "## One broker", "")
+		} else if len(runs.keys) > 0 && !isEncrypted {
 			lines = append(lines, "### Unencrypted replication on loopback", "")
 		}
 		for _, run := range runs.keys {
@@ -126,10 +121,21 @@ func (s section) text(brokers int) string {
 			for _, text := range conditions.keys {
 				lines = slices.Concat(lines, []string{conditionsPrefix + text, ""}, s.tables(brokers, conditions.of[text]))
 			}
+			lines = append(lines, descriptions(runs.of[run])...)
 			lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run), "")
 		}
 	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+// descriptions returns a paragraph for each of the named benchmarks whose title does not say enough.
+func descriptions(names []string) (lines []string) {
+	for _, row := range table() {
+		if row.about != "" && slices.Contains(names, row.name) {
+			lines = append(lines, fmt.Sprintf("In `%s`, %s", row.name, row.about), "")
+		}
+	}
+	return lines
 }
 
 // tables returns the Markdown tables of the named benchmarks. Those with results for the same systems share a table,
@@ -215,12 +221,16 @@ func (r *report) entry(row row) *entry {
 	for _, n := range r.f.notShown {
 		e.run += " NOT SHOWN " + strings.Join(strings.Fields(n), " ")
 	}
-	for _, fig := range row.figures {
-		unit, scale := fig.unit, 1.0
-		if unit == "µs" { // All latencies on a page are shown in milliseconds.
-			unit, scale = "ms", 1000
+	figures := row.figures
+	if row.args != nil || row.client != nil || row.replay == replayOverflow {
+		figures = append(slices.Clone(figures), diskRate)
+	}
+	for _, fig := range figures {
+		scale := 1.0
+		if fig.unit == "µs" {
+			scale = 1000
 		}
-		l := line{label: strings.TrimSuffix(fig.title+", "+unit, ", "), cells: map[string]string{}}
+		l := line{label: fig.label(), cells: map[string]string{}}
 		for _, s := range columns(r.f.brokers, row) {
 			if values := r.values(row, fig, s.name); len(values) > 0 && r.isReliable(row, s) {
 				shown, isBest := r.bestRound(row, fig, s.name)
@@ -283,6 +293,22 @@ func cutPage(path string, brokers int) (head, text, tail string, err error) {
 	}
 	return head + start, text, end + tail, nil
 }
+
+// writeExcerpt replaces the generated section of `file` with what `format` makes of the three-broker results in `page`.
+func writeExcerpt(page, file string, format func(section) string) error {
+	_, figures, _, err := cutPage(page, 3)
+	if err != nil {
+		return err
+	}
+	head, _, tail, err := cutPage(file, 3)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, []byte(head+format(readSection(figures))+tail), 0o644)
+}
+
+// excerpts has the files, below the repository's root, that repeat some results.
+var excerpts = map[string]func(section) string{"README.md": readmeTable, "docs/guide/sizing.md": sizingTable}
 
 // writePage merges this run's results into the generated section of the file, and creates the file if necessary.
 func (r *report) writePage(path string) error {

@@ -22,7 +22,8 @@ import (
 type row struct {
 	name       string
 	title      string
-	brokers    []int // for how many brokers it is measured; none: every number
+	about      string // continues the sentence "In NAME, " below its results
+	brokers    []int  // for how many brokers it is measured; none: every number
 	partitions int
 	args       []string // of kbench
 	fill       []string // load before it, on the same topic, or nil
@@ -39,12 +40,12 @@ type row struct {
 	lasting    bool // its load runs for -last after -lead, with retention
 	idle       bool // compares brokers that have idle partitions with some that have none
 	cold       bool // compares its load beside a reader of history with the load alone
-	rereads    bool // measures the second reader of a history
 	history    bool // measures a reader of old records directly after a write load
 	compacts   bool // has a log compacted, alone and beside its load
 	rests      bool // measures a broker with compacted partitions that nobody uses
 	moves      bool // compares its load during a drain with the load alone
 	console    bool // measures the console of a cluster with many topics
+	replay     replayKind
 	plot       *plot
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
@@ -56,7 +57,7 @@ type row struct {
 // measures reports whether the row is run on the system.
 func (r row) measures(s *system) bool {
 	if s.maker == otherBuild {
-		return r.young || !r.alone()
+		return r.young || !r.alone() && r.replay != replayLater
 	}
 	return (r.systems == nil || slices.Contains(r.systems, s.name)) && (s.rows == nil || slices.Contains(s.rows, r.name))
 }
@@ -72,6 +73,11 @@ type figure struct {
 // isRate reports whether a higher value of the figure is better. The other figures are times and costs.
 func (f figure) isRate() bool {
 	return strings.HasSuffix(f.key, "/s") || slices.Contains([]string{"read", "first", "MB/cpu"}, f.key)
+}
+
+// label returns the figure's title and unit in the manual, where all latencies are in milliseconds.
+func (f figure) label() string {
+	return strings.TrimSuffix(f.title+", "+strings.Replace(f.unit, "µs", "ms", 1), ", ")
 }
 
 type floors map[int][]floor
@@ -262,7 +268,25 @@ func table() []row {
 			commit: 1000, systems: []string{"holdfast"}, once: true, figures: commitFigures(15, 40)},
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 10000, systems: []string{"holdfast"}, once: true, figures: commitFigures(0, 0)},
-	}, everydayRows(), cloudRows(), []row{equalLinkRow()})
+	}, everydayRows(), localRows(), replayRows(), cloudRows(), []row{equalLinkRow()})
+}
+
+// localRows returns further loads of three brokers that share a local disk.
+func localRows() []row {
+	rate := figure{rateLabel, "MB/s", "", nil}
+	compressed := func(codec string) row {
+		return row{name: codec + "large", title: "writes in batches of 1 MB with " + codec + ", 6 partitions",
+			about:   "MB and GB count the uncompressed lines of text.",
+			brokers: []int{3}, partitions: 6, systems: defaults, args: strings.Fields("prod -size 1024 -linger 5ms -codec " + codec),
+			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", floors{3: {most("kafka", 0.9)}}}}}
+	}
+	written := figure{"bytes written to the disk per byte produced", "diskBytes/byte", "", nil}
+	return []row{compressed("lz4"), compressed("zstd"),
+		{name: "local16k100", title: "8 producers write batches of 16 KB, 100 partitions", brokers: []int{3}, lasting: true,
+			about:      "Kafka has had to write all three replicas to the disk if it shows about 3 bytes per byte produced.",
+			partitions: 100, systems: []string{"holdfast", "kafka", "kafkaf"}, args: append(slices.Clone(likeJava), "-clients", "8"),
+			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", nil}, written}},
+	}
 }
 
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
@@ -339,7 +363,7 @@ func (r row) alone() bool {
 func (r row) timed(o options) []string {
 	dur := []string{"-dur", o.dur.String()}
 	switch {
-	case r.fill != nil || r.rereads || r.history: // until it has read everything, or as its arguments say
+	case r.fill != nil || r.history: // until it has read everything, or as its arguments say
 		dur = nil
 	case r.lasts:
 		dur[1] = o.sustain.String()
@@ -425,8 +449,8 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	if r.cold {
 		return r.coldReads(ctx, f, s, topic)
 	}
-	if r.rereads {
-		return r.secondReader(ctx, f, s, topic)
+	if r.replay != 0 {
+		return r.measureReplay(ctx, f, s, topic)
 	}
 	if r.history && r.cloud {
 		return r.readOverEqualLink(ctx, f, s, topic)

@@ -99,21 +99,23 @@ func (fatal) Fatal(args ...any) { panic(fmt.Sprint(args...)) }
 
 // field is every system of a run.
 type field struct {
-	o        options
-	brokers  int // of each system
-	dir      string
-	kbench   string
-	holdfast string
-	systems  []*system
-	running  map[program]*cluster
-	disks    disks
-	volumes  volumes
-	notShown []string
-	warmed   string        // what became of the warm-up, as a sentence behind another
-	levelled bool          // Kafka has stopped getting faster
-	warmTime time.Duration // how long the warm-up took; 0 without one
-	freed    time.Time     // when a load ended last that filled much memory
-	tls      bool          // brokers get a listener with TLS, too
+	o         options
+	brokers   int // of each system
+	dir       string
+	kbench    string
+	holdfast  string
+	systems   []*system
+	running   map[program]*cluster
+	disks     disks
+	diskLimit float64                // the MB/s that the local disk writes
+	replayed  map[string]firstReplay // by topic
+	volumes   volumes
+	notShown  []string
+	warmed    string        // what became of the warm-up, as a sentence behind another
+	levelled  bool          // Kafka has stopped getting faster
+	warmTime  time.Duration // how long the warm-up took; 0 without one
+	freed     time.Time     // when a load ended last that filled much memory
+	tls       bool          // brokers get a listener with TLS, too
 }
 
 // everybody that is measured with the number of brokers, in the order of the table.

@@ -32,6 +32,8 @@ func (r row) warmUps() []warmUp {
 	switch {
 	case r.client != nil:
 		return []warmUp{{client: r.client}}
+	case r.replay != 0:
+		return []warmUp{{args: "prod -size 1024 -linger 5ms -groups 1"}, reading}
 	case r.alone() || r.args == nil:
 		return nil
 	case r.args[0] == "prod":
@@ -107,8 +109,8 @@ func (f *field) endWarmUp(speeds []float64, took time.Duration) {
 	f.levelled, f.warmTime = hasLevelled(speeds), took
 	f.warmed = fmt.Sprintf(" Kafka had levelled off after a warm-up of %.0f s.", took.Seconds())
 	if !f.levelled {
-		f.warmed = fmt.Sprintf(" Kafka had not levelled off after a warm-up of %.0f s, so its best round counts for each figure.",
-			took.Seconds())
+		f.warmed = fmt.Sprintf(" %s after a warm-up of %.0f s, so its best round counts for each figure.",
+			notLevelledWords, took.Seconds())
 	}
 }
 

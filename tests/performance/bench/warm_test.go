@@ -42,8 +42,12 @@ func TestWarmUp_DecidesWhichRoundOfKafkaCounts(t *testing.T) {
 				t.Errorf("%s: the ratio of %s is %v, want %v", name, row.figures[i].title, got, want)
 			}
 		}
-		if page := frontTable(section{row.name: e}); strings.Contains(page, "best round") == r.f.levelled {
+		if page := (section{row.name: e}).text(3); strings.Contains(page, "best round") == r.f.levelled {
 			t.Errorf("%s: the page says:\n%s", name, page)
+		}
+		readme, wantsWarning := readmeTable(section{row.name: e}), c.rate != "" && !r.f.levelled
+		if strings.Contains(readme, "still getting faster") != wantsWarning {
+			t.Errorf("%s: want a warning %t, but the README says:\n%s", name, wantsWarning, readme)
 		}
 	}
 }

@@ -165,11 +165,15 @@ func openLoop(ctx context.Context, o options) (string, error) {
 	s := schedule{start: now, measured: now.Add(o.warm), end: now.Add(o.warm + o.dur)}
 	s.every = time.Duration(float64(time.Second) / o.rate)
 	measured.Store(s.measured.UnixNano())
-	text := texts(o.size, 1)[0]
+	text, keys := texts(o.size, 1)[0], recordKeys(o.keys)
 	send := func(due time.Time) {
-		cl := senders[int(due.Sub(s.start)/s.every)%len(senders)]
+		n := int(due.Sub(s.start) / s.every)
 		value := append(binary.LittleEndian.AppendUint64(make([]byte, 0, o.size), uint64(due.UnixNano())), text[stampBytes:]...)
-		cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
+		record := &kgo.Record{Value: value}
+		if len(keys) > 0 {
+			record.Key = keys[n%len(keys)]
+		}
+		senders[n%len(senders)].Produce(ctx, record, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed.Add(1)
 				return

@@ -57,7 +57,7 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.StringVar(&o.disks, "disks", "", "block devices whose writes are counted, as /proc/diskstats names them, separated by commas")
 	codec := f.String("codec", "none", "compression of the producer's batches: none, gzip, snappy, lz4 or zstd")
 	f.IntVar(&o.partitionBytes, "partition-bytes", fetchPartition, "most bytes of one partition in a response to cons")
-	f.IntVar(&o.keys, "keys", 0, "distinct keys of the records of prod, which choose their partitions; 0: no keys")
+	f.IntVar(&o.keys, "keys", 0, "distinct keys of the records of prod or lat, which choose their partitions; 0: no keys")
 	f.IntVar(&o.clients, "clients", 1, "clients, each with connections of its own")
 	f.IntVar(&o.readers, "readers", 0, "consumers of lat, each of one partition; 0: one of all partitions")
 	f.IntVar(&o.groups, "groups", 0, "consumer groups that follow prod or lat, each with one member")

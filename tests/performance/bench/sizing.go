@@ -1,0 +1,34 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// sizingRows lists the benchmarks on a local disk that the sizing guide shows, beside those on cloud volumes.
+var sizingRows = []string{"lat1k", "local16k100", "replay"}
+
+// sizingTable formats Holdfast's results for the sizing guide, with one line per load.
+func sizingTable(s section) string {
+	lines := []string{"", "", "| load | disks | three brokers |", "|---|---|---|"}
+	for _, r := range table() {
+		e := s[r.name]
+		if e == nil || !r.cloud && !slices.Contains(sizingRows, r.name) {
+			continue
+		}
+		var figures []string
+		for _, l := range e.lines {
+			if slices.Contains([]string{memoryLabel, compilerLabel, diskRate.label()}, l.label) {
+				continue
+			}
+			if title, isLatency := strings.CutSuffix(l.label, ", ms"); isLatency {
+				figures = append(figures, title+" "+l.median(ourTitle)+" ms")
+			} else {
+				figures = append(figures, l.median(ourTitle)+" "+l.label)
+			}
+		}
+		lines = append(lines, fmt.Sprintf("| %s | %s | %s |", e.title, e.disks(), strings.Join(figures, ", ")))
+	}
+	return strings.Join(lines, "\n") + "\n\n"
+}
