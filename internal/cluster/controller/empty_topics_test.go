@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/sizetest"
 )
 
 // allEmpty returns the command for topics whose replicas have all just reported empty logs.
@@ -33,6 +34,7 @@ func (w *world) createWithin(openFiles int, t controller.NewTopic) kafka.TopicID
 }
 
 func TestEmptyTopics_PushOutNoOtherTopicOrEntry(t *testing.T) {
+	sizetest.Slow(t)
 	const openFiles = 4096
 	w := newWorld(t, 1)
 	room := config.LogsMax(openFiles) - defaults.OffsetsPartitions - defaults.Transactions.Partitions
