@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 )
 
@@ -16,7 +17,7 @@ import (
 func diverged(replicas []*partition.Partition) []finding.Finding {
 	var places []string
 	for _, p := range replicas {
-		if d, is := errors.AsType[*partition.DivergedBelowHighWatermarkError](p.Err()); is {
+		if d, is := errors.AsType[*follower.DivergedBelowHighWatermarkError](p.Err()); is {
 			places = append(places, fmt.Sprintf("%s-%d from offset %d (`%s`)", p.Topic(), p.ID().Partition, d.Cut,
 				shell.Holdfast("topic recover", p.Topic()).With("-p", p.ID().Partition)))
 		}

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/fetcher"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 )
 
@@ -94,8 +95,9 @@ func (n *node) takeLate(a *wire.FetchResponse) {
 				continue
 			}
 			if at, ok := r.p.FetchPosition(); ok {
-				_ = r.p.Replicate(partition.Replicated{Epoch: at.Epoch, From: at.From, Records: p.RecordBatches, HighWatermark: kafka.Offset(p.HighWatermark),
-					LogStart: kafka.Offset(p.LogStartOffset)})
+				late := follower.Response{Epoch: at.Epoch, From: at.From, Records: p.RecordBatches,
+					HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset)}
+				_ = r.p.Replicate(partition.Replicated{Response: late})
 			}
 		}
 	}

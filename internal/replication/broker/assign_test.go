@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 )
 
@@ -102,7 +103,8 @@ func (r *rig) hangInTruncation(p *partition.Partition) (release func()) {
 	synctest.Wait()
 	at, _ := p.FetchPosition()
 	go func() {
-		if err := p.Replicate(partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: &partition.EpochEnd{}}); err != nil {
+		diverging := follower.Response{Epoch: at.Epoch, From: at.From, Diverging: &partition.EpochEnd{}}
+		if err := p.Replicate(partition.Replicated{Response: diverging}); err != nil {
 			r.t.Error(err)
 		}
 	}()

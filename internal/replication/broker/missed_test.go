@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 )
@@ -37,9 +38,9 @@ func missing(r *rig) (id kafka.TopicIDPartition, decides, answers func()) {
 		defer await()
 		return decide()
 	})
-	reply := partition.Replicated{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5,
-		Told: compaction.PeerState{SupersedeEnd: 5, Reaped: 4}}
-	if err := r.partition(id).Replicate(reply); !errors.Is(err, partition.ErrStillElectable) {
+	reply := partition.Replicated{Response: follower.Response{Epoch: r.state(id).LeaderEpoch, From: 1, HighWatermark: 5,
+		Told: compaction.PeerState{SupersedeEnd: 5, Reaped: 4}}}
+	if err := r.partition(id).Replicate(reply); !errors.Is(err, follower.ErrStillElectable) {
 		r.t.Fatal(err)
 	}
 	next := func() {

@@ -52,8 +52,9 @@ func (l *leader) resolve(dst []answer, r *wire.FetchResponse, asked map[*followe
 // flush round begun.
 func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	p := a.part
-	r := partition.Replicated{Epoch: a.asked.Epoch, From: a.asked.From, Records: p.RecordBatches,
-		HighWatermark: kafka.Offset(p.HighWatermark), LogStart: kafka.Offset(p.LogStartOffset), Code: kafka.ErrorCode(p.ErrorCode), Later: flushes}
+	r := partition.Replicated{Later: flushes, NoWait: true}
+	r.Epoch, r.From, r.Code, r.Records = a.asked.Epoch, a.asked.From, kafka.ErrorCode(p.ErrorCode), p.RecordBatches
+	r.HighWatermark, r.LogStart = kafka.Offset(p.HighWatermark), kafka.Offset(p.LogStartOffset)
 	r.Told, r.Producers = toldIn(p), bytes.Clone(p.Producers)
 	r.Dates = log.Dates{Base: kafka.Offset(p.Dates.Base), End: kafka.Offset(p.Dates.End), Epoch: kafka.LeaderEpoch(p.Dates.Epoch),
 		First: kafka.Timestamp(p.Dates.First), Last: kafka.Timestamp(p.Dates.Last)}
@@ -62,24 +63,13 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
 		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
 	}
-	if r.Code == kafka.ErrNone && r.Diverging != nil || r.Code == kafka.ErrOffsetOutOfRange {
-		r.Records = nil
-		a.later = &r
-		return
-	}
 	a.read = len(r.Records)
 	l.f.stats.Bytes.Add(int64(a.read))
-	if batch := r.Holder(); batch != nil {
-		r.Records, r.Later = bytes.Clone(batch), false // the answer's bytes are used again
-		a.later = &r
-		return
-	}
-	if a.n.p.MustPrepare(r) || r.Code == kafka.ErrNone && r.LogStart > a.asked.LogStart {
-		r.Records, r.Later = bytes.Clone(r.Records), false
-		a.later = &r
-		return
-	}
 	a.err = a.n.p.Replicate(r)
+	if errors.Is(a.err, partition.ErrWouldWait) {
+		r.Records, r.Later, r.NoWait = bytes.Clone(r.Records), false, false // The answer's bytes are used again.
+		a.later, a.err = new(r), nil
+	}
 }
 
 // toldIn is what an answer says about compaction.

@@ -1,5 +1,5 @@
 // Package isr decides, for one replica of one partition, what is committed, who
-// is in sync, whether a write may be accepted, and what a follower may cut and
+// is in sync, whether a write may be accepted, where two logs part, and what a follower may
 // report. It is pure: no file, lock, clock or goroutine; the partition feeds it
 // events with their time and executes the effects that it returns.
 //
@@ -63,7 +63,7 @@
 //  6. What a replica reported counts for the incarnation (broker epoch, KIP-903)
 //     that reported it and for the leader epoch in which it did.
 //  7. A follower reports as durable only what it has matched with this leader in
-//     this epoch, and cuts nothing below its own high watermark.
+//     this epoch.
 //  8. A trim holds only when everybody whom an election may choose has it, and nobody
 //     joins without it.
 //
@@ -80,8 +80,6 @@
 //     leader's end.
 //   - Followers that lag but still write do not leave while min.insync.replicas
 //     needs them.
-//   - A follower does not cut below its own high watermark. It goes offline
-//     instead.
 //
 // rest.go says when a leader needs no ticks and no fetches of idle followers; trim.go, when a deletion of the oldest records may be
 // acknowledged; blind.go, what a replica cannot prove to have.

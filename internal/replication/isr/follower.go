@@ -1,8 +1,6 @@
 package isr
 
 import (
-	"fmt"
-
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
@@ -20,8 +18,6 @@ type History interface {
 	// such epoch it returns NoLeaderEpoch and the start of its oldest one, or the
 	// log's end when it has none at all.
 	EndOf(epoch kafka.LeaderEpoch) EpochEnd
-	// Last returns the log's last epoch (NoLeaderEpoch: none) and the log's end.
-	Last() EpochEnd
 }
 
 // Diverges is the leader's half of matching: given its own log and where a
@@ -42,31 +38,11 @@ func Diverges(leader History, follower EpochEnd) (EpochEnd, bool) {
 	return own, own.Epoch != follower.Epoch || own.End < follower.End
 }
 
-// DivergedBelowHighWatermarkError says that a follower was asked to cut what it
-// knows to be committed. The replica goes offline with its bytes untouched: either
-// its leader or its own high watermark is wrong, and no cut can tell which.
-type DivergedBelowHighWatermarkError struct {
-	Leader        EpochEnd // where the leader says that the logs part
-	Cut           kafka.Offset
-	HighWatermark kafka.Offset
-}
-
-// Error names the cut and the high watermark.
-func (e *DivergedBelowHighWatermarkError) Error() string {
-	return fmt.Sprintf("follow: the leader's epoch %d ends at %d, which asks for a cut to %d, below the high watermark %d: committed records would be lost",
-		e.Leader.Epoch, e.Leader.End, e.Cut, e.HighWatermark)
-}
-
-// NotDivergingError says that a leader's divergence answer names nothing that the
-// follower could cut. Following it would repeat the same fetch for ever.
-type NotDivergingError struct {
-	Leader, Own EpochEnd
-}
-
-// Error names both ends.
-func (e *NotDivergingError) Error() string {
-	return fmt.Sprintf("follow: the leader says that the logs part at epoch %d, offset %d; the own log ends in epoch %d at %d and has nothing to cut",
-		e.Leader.Epoch, e.Leader.End, e.Own.Epoch, e.Own.End)
+// TruncationPoint is the follower's half: the offset to truncate to after a divergence, by epochs only and never by a
+// high watermark (KIP-101). If it is the log's end, only an epoch without records goes (KAFKA-10706). One round may
+// not be enough; the next fetch tells.
+func TruncationPoint(own History, leader EpochEnd) kafka.Offset {
+	return min(own.EndOf(leader.Epoch).End, leader.End)
 }
 
 // Follower is what a follower knows of its place behind one leader in one epoch.
@@ -77,7 +53,6 @@ type Follower struct {
 	matched kafka.Offset // exclusive end of what matches the leader's log; NoOffset: unknown
 	// highWatermark is the highest value that this replica has ever known.
 	highWatermark kafka.Offset
-	given         Surrender
 }
 
 // Surrender is an operator's decision to go on with a replica that may lack committed
@@ -89,6 +64,9 @@ type Surrender struct {
 	Cut   kafka.Offset // no log has to be cut below it
 }
 
+// Covers reports whether there was such a decision, and a log with this last epoch is from before it.
+func (s Surrender) Covers(last kafka.LeaderEpoch) bool { return s != (Surrender{}) && last < s.Epoch }
+
 // NewFollower begins to follow in epoch. highWatermark is the highest value that
 // this replica has ever known, also before a restart.
 func NewFollower(epoch kafka.LeaderEpoch, highWatermark kafka.Offset) Follower {
@@ -96,71 +74,14 @@ func NewFollower(epoch kafka.LeaderEpoch, highWatermark kafka.Offset) Follower {
 	return Follower{epoch: epoch, matched: kafka.NoOffset, highWatermark: highWatermark}
 }
 
-// Surrendering returns f with leave to cut below its high watermark, where the
-// decision allows it.
-func (f Follower) Surrendering(s Surrender) Follower {
-	f.given = s
-	return f
-}
-
-// Epoch is the leader epoch that is followed.
-func (f *Follower) Epoch() kafka.LeaderEpoch { return f.epoch }
-
 // HighWatermark is the highest value that this replica has ever known. It is what
 // the guard compares with; readers of this replica see no more than its log's end.
 func (f *Follower) HighWatermark() kafka.Offset { return f.highWatermark }
 
-// Accepts reports whether an answer to a fetch made in epoch from position from
-// still fits: the epoch is the one followed and the log still ends there. Everything
-// else is an old message and is dropped whole (KAFKA R14).
-func (f *Follower) Accepts(epoch kafka.LeaderEpoch, from, end kafka.Offset) bool {
-	return epoch == f.epoch && from == end
-}
+// HasMatched reports whether the log has matched the leader's in this epoch.
+func (f *Follower) HasMatched() bool { return f.matched != kafka.NoOffset }
 
-// Cut is the follower's answer to a divergence: the offset to truncate to, by
-// epochs only and never by a high watermark (KIP-101). It may equal the log's end:
-// then only an epoch without records goes (KAFKA-10706), so the owner's truncation
-// drops every epoch that starts at or above the cut. One round may not be enough;
-// the next fetch tells. Nothing else of the same answer counts: no records, no high
-// watermark (KAFKA-14704).
-//
-// Where the follower Surrenders, the owner keeps what it cuts off, and calls Surrendered.
-//
-// It fails with *DivergedBelowHighWatermarkError or *NotDivergingError, and then
-// nothing is to be cut.
-func (f *Follower) Cut(own History, leader EpochEnd) (kafka.Offset, error) {
-	last, shared := own.Last(), own.EndOf(leader.Epoch)
-	cut := min(shared.End, leader.End)
-	if cut >= last.End && last.Epoch <= leader.Epoch {
-		return 0, &NotDivergingError{Leader: leader, Own: last}
-	}
-	cut = min(cut, last.End)
-	if cut < f.highWatermark && !(f.Surrenders(own) && cut >= f.given.Cut) {
-		return 0, &DivergedBelowHighWatermarkError{Leader: leader, Cut: cut, HighWatermark: f.highWatermark}
-	}
-	f.matched = min(f.matched, cut)
-	return cut, nil
-}
-
-// Surrenders reports whether the log is from before an operator's decision to go on
-// without some of it. All that it loses then counts as committed, whatever high
-// watermark is known here: that may be old.
-func (f *Follower) Surrenders(own History) bool {
-	return f.given != (Surrender{}) && own.Last().Epoch < f.given.Epoch
-}
-
-// Forced is the epoch that the decision began.
-func (f *Follower) Forced() kafka.LeaderEpoch { return f.given.Epoch }
-
-// Reopens is for a log without a record, which has no epoch that could be compared. Where
-// such a log from before the decision starts above what was kept, and above the leader's
-// start, the leader has written other records there since: it has to begin at to.
-func (f *Follower) Reopens(own History, start, leaderStart kafka.Offset) (to kafka.Offset, ok bool) {
-	to = max(f.given.Cut, leaderStart)
-	return to, f.Surrenders(own) && own.Last().Epoch == kafka.NoLeaderEpoch && start > to
-}
-
-// Surrendered notes that such a log was cut and ends at end.
+// Surrendered notes that the log was cut, perhaps below the high watermark, and ends at end.
 func (f *Follower) Surrendered(end kafka.Offset) {
 	f.matched, f.highWatermark = min(f.matched, end), min(f.highWatermark, end)
 }

@@ -80,9 +80,9 @@ func shared(a, b []kafka.LeaderEpoch) (n int, ok bool) {
 	return n, true
 }
 
-type cutter func(own History, leader EpochEnd) (kafka.Offset, error)
+type cutter func(own history, leader EpochEnd) (kafka.Offset, error)
 
-func matchAll(cut func(f *Follower) cutter) (pairs, rounds int, err error) {
+func matchAll(cut cutter) (pairs, rounds int, err error) {
 	all := logs(5, 1)
 	for _, leader := range all {
 		for _, follower := range all {
@@ -108,8 +108,7 @@ func matchAll(cut func(f *Follower) cutter) (pairs, rounds int, err error) {
 	return pairs, rounds, nil
 }
 
-func match(leader, own history, common kafka.Offset, cut func(*Follower) cutter) (rounds int, err error) {
-	f := NewFollower(9, common)
+func match(leader, own history, common kafka.Offset, cut cutter) (rounds int, err error) {
 	for ; rounds <= 10; rounds++ {
 		part, diverges := Diverges(leader, own.Last())
 		if !diverges {
@@ -119,7 +118,7 @@ func match(leader, own history, common kafka.Offset, cut func(*Follower) cutter)
 			}
 			return rounds, nil
 		}
-		to, err := cut(&f)(own, part)
+		to, err := cut(own, part)
 		if err != nil {
 			return rounds, err
 		}
@@ -132,29 +131,24 @@ func match(leader, own history, common kafka.Offset, cut func(*Follower) cutter)
 }
 
 func TestFollower_MatchesByEpochsAlone(t *testing.T) {
-	pairs, rounds, err := matchAll(func(f *Follower) cutter { return f.Cut })
+	pairs, rounds, err := matchAll(func(own history, leader EpochEnd) (kafka.Offset, error) { return TruncationPoint(own, leader), nil })
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("%d pairs of logs, at most %d rounds", pairs, rounds)
-	mutants := map[string]func(*Follower) cutter{
-		"cut at the leader's end of its epoch, whatever the own epochs are": func(f *Follower) cutter {
-			return func(own History, leader EpochEnd) (kafka.Offset, error) { return min(leader.End, own.Last().End), nil }
+	mutants := map[string]cutter{
+		"cut at the leader's end of its epoch, whatever the own epochs are": func(own history, leader EpochEnd) (kafka.Offset, error) {
+			return min(leader.End, own.Last().End), nil
 		},
-		"cut at the own end of the leader's epoch only": func(f *Follower) cutter {
-			return func(own History, leader EpochEnd) (kafka.Offset, error) { return own.EndOf(leader.Epoch).End, nil }
+		"cut at the own end of the leader's epoch only": func(own history, leader EpochEnd) (kafka.Offset, error) {
+			return own.EndOf(leader.Epoch).End, nil
 		},
-		"cut one record and ask again": func(f *Follower) cutter {
-			return func(own History, leader EpochEnd) (kafka.Offset, error) { return max(0, own.Last().End-1), nil }
-		},
-		"an answer that cuts no record is refused": func(f *Follower) cutter {
-			return func(own History, leader EpochEnd) (kafka.Offset, error) {
-				to, err := f.Cut(own, leader)
-				if err == nil && to == own.Last().End {
-					err = errors.New("refused")
-				}
-				return to, err
+		"cut one record and ask again": func(own history, _ EpochEnd) (kafka.Offset, error) { return max(0, own.Last().End-1), nil },
+		"an answer that cuts no record is refused": func(own history, leader EpochEnd) (kafka.Offset, error) {
+			if to := TruncationPoint(own, leader); to < own.Last().End {
+				return to, nil
 			}
+			return 0, errors.New("refused")
 		},
 	}
 	for name, m := range mutants {
@@ -164,59 +158,6 @@ func TestFollower_MatchesByEpochsAlone(t *testing.T) {
 			t.Logf("mutant %q, refuted after %d pairs: %v", name, n, err)
 		}
 	}
-}
-
-// Only an operator's decision lets a follower cut below its high watermark: down to
-// the offset that it names, and only a log from before it.
-func TestFollower_SurrendersWhatTheDecisionSays(t *testing.T) {
-	before, after := history{log: []kafka.LeaderEpoch{1, 1, 1}}, history{log: []kafka.LeaderEpoch{1, 1, 3}}
-	for _, c := range []struct {
-		own    history
-		given  Surrender
-		allows bool
-	}{
-		{before, Surrender{}, false},
-		{before, Surrender{Epoch: 3, Cut: 1}, true},
-		{before, Surrender{Epoch: 3, Cut: 2}, false},
-		{before, Surrender{Epoch: 1, Cut: 1}, false},
-		{after, Surrender{Epoch: 3, Cut: 1}, false},
-	} {
-		f := NewFollower(4, 3).Surrendering(c.given)
-		to, err := f.Cut(c.own, EpochEnd{1, 1})
-		if allowed := err == nil; allowed != c.allows || allowed && to != 1 || f.HighWatermark() != 3 {
-			t.Errorf("%+v of %v: cut to %d, high watermark %d, %v", c.given, c.own.log, to, f.HighWatermark(), err)
-		}
-		if err == nil {
-			if f.Surrendered(1); f.HighWatermark() != 1 {
-				t.Errorf("the high watermark is %d still", f.HighWatermark())
-			}
-		}
-	}
-}
-
-func TestFollower_NeverCutsBelowItsHighWatermark(t *testing.T) {
-	own := history{log: []kafka.LeaderEpoch{1, 1, 1}}
-	f := NewFollower(2, 2)
-	_, err := f.Cut(own, EpochEnd{1, 1})
-	var below *DivergedBelowHighWatermarkError
-	if !errors.As(err, &below) || below.Cut != 1 || below.HighWatermark != 2 || below.Leader != (EpochEnd{1, 1}) {
-		t.Fatalf("error %v", err)
-	}
-	t.Log(err)
-	if to, err := f.Cut(own, EpochEnd{1, 2}); to != 2 || err != nil {
-		t.Errorf("cut to %d, %v", to, err)
-	}
-}
-
-func TestFollower_AnswerThatCutsNothingIsAnError(t *testing.T) {
-	own := history{log: []kafka.LeaderEpoch{1, 1}}
-	f := NewFollower(2, 0)
-	_, err := f.Cut(own, EpochEnd{1, 2})
-	var not *NotDivergingError
-	if !errors.As(err, &not) || not.Own != (EpochEnd{1, 2}) {
-		t.Fatalf("error %v", err)
-	}
-	t.Log(err)
 }
 
 func TestFollower_ReportsOnlyWhatItHasMatched(t *testing.T) {
@@ -236,24 +177,12 @@ func TestFollower_ReportsOnlyWhatItHasMatched(t *testing.T) {
 	if got, ok := f.Progress(1); !ok || got != 1 {
 		t.Errorf("progress %d %v", got, ok)
 	}
-	if to, err := f.Cut(history{log: []kafka.LeaderEpoch{1, 1, 1, 1}}, EpochEnd{1, 3}); to != 3 || err != nil {
-		t.Errorf("cut to %d, %v", to, err)
-	}
+	f.Surrendered(3)
 	if got, ok := f.Progress(9); !ok || got != 3 {
 		t.Errorf("after a cut: progress %d %v", got, ok)
 	}
 	f.Restarted(8)
 	if got, ok := f.Progress(8); !ok || got != 8 || f.HighWatermark() != 8 {
 		t.Errorf("progress %d %v, high watermark %d", got, ok, f.HighWatermark())
-	}
-}
-
-func TestFollower_DropsOldAnswers(t *testing.T) {
-	f := NewFollower(2, 0)
-	if !f.Accepts(2, 7, 7) || f.Accepts(1, 7, 7) || f.Accepts(2, 6, 7) || f.Accepts(3, 7, 7) {
-		t.Error("accepts what does not fit, or not what does")
-	}
-	if f.Epoch() != 2 {
-		t.Errorf("epoch %d", f.Epoch())
 	}
 }

@@ -14,7 +14,7 @@ package isr
 // every sequence of up to so many steps. HOLDFAST_MODEL_STATES (default below) is
 // the number of states after which no further level is begun. A larger world is
 // walked at random from a printed seed. Beyond the bounds: answers to fetches that
-// arrive late (Follower.Accepts drops them), partial flushes, times between LagMax/8
+// arrive late (follower.Decide drops them), partial flushes, times between LagMax/8
 // and LagMax (leader_test.go), elections of others than members of the ISR.
 
 import (

@@ -175,14 +175,14 @@ func (w *world) flush(s *state, i int) error {
 }
 
 // fetch is one request and its answer. Answers that come late are dropped by
-// Follower.Accepts and are not modelled.
+// follower.Decide and are not modelled.
 func (w *world) fetch(s *state, i int) error {
 	n, l := &s.nodes[i], s.leaderOf(i)
 	from := n.Last()
 	if part, diverges := Diverges(l, from); diverges {
-		cut, err := n.follow.Cut(n, part)
-		if err != nil {
-			return err
+		cut := TruncationPoint(n, part)
+		if cut < n.follow.HighWatermark() || cut >= from.End && from.Epoch <= part.Epoch {
+			return fmt.Errorf("a follower at %v with the high watermark %d is asked to cut to %d", from, n.follow.HighWatermark(), cut)
 		}
 		n.truncate(int8(cut))
 		w.reached["a follower cuts"]++

@@ -128,7 +128,7 @@ func (n *node) EndOf(epoch kafka.LeaderEpoch) EpochEnd {
 	return EpochEnd{found, end}
 }
 
-// Last implements History.
+// Last returns the last epoch and the end of the log.
 func (n *node) Last() EpochEnd { return n.EndOf(epochsMax) }
 
 func (n *node) truncate(to int8) {

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 )
@@ -220,7 +221,7 @@ func TestScenario_ElectableReplicaIsNotEmptied(t *testing.T) {
 	term.ELR = []kafka.BrokerID{b.id}
 	a.Lead(term)
 	b.Follow(partition.Following{Epoch: c.epoch, Leader: a.id, Electable: true})
-	if err := b.ask().arrive(); !errors.Is(err, partition.ErrStillElectable) || b.missed != 2 {
+	if err := b.ask().arrive(); !errors.Is(err, follower.ErrStillElectable) || b.missed != 2 {
 		t.Errorf("%v, and the broker hears of offset %d", err, b.missed)
 	}
 	b.wantHolds("value@1")

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
@@ -24,10 +25,7 @@ type tombstoneState struct {
 	expiredBelow   kafka.Offset
 	followerExpiry map[kafka.BrokerID]expiryReport
 	behind         map[kafka.BrokerID]laggingReplica
-	// began identifies the state of the leader's log from which this follower started copying.
-	began compaction.Source
-	// inherited is the last leader epoch in which this follower adopted the leader's compaction ledger.
-	inherited kafka.LeaderEpoch
+	origin         follower.Origin
 	// orphaned is the minimum Reaped offset that the leader reports to followers. It is set if the compaction
 	// ledger could not be written.
 	orphaned kafka.Offset
@@ -45,7 +43,7 @@ type laggingReplica struct {
 
 func (p *Partition) tombstonesLocked() *tombstoneState {
 	if p.mu.reaping == nil {
-		p.mu.reaping = &tombstoneState{epoch: kafka.NoLeaderEpoch, inherited: kafka.NoLeaderEpoch, expiredBelow: kafka.NoOffset}
+		p.mu.reaping = &tombstoneState{epoch: kafka.NoLeaderEpoch, expiredBelow: kafka.NoOffset}
 	}
 	return p.mu.reaping
 }
@@ -98,10 +96,8 @@ func (p *Partition) Cleanable(replicaWait time.Duration) (Cleanable, error) {
 		return c, ErrNoRole
 	case p.mu.role == leads:
 		c.Behind = p.updateHorizonLocked(o.HighWatermark, replicaWait)
-	case f.rules.Surrenders(history{p.log}):
-		if _, matched := f.rules.Progress(0); !matched {
-			return c, ErrRecoveryPending
-		}
+	case f.forced.Covers(p.log.LastEpoch()) && !f.rules.HasMatched():
+		return c, ErrRecoveryPending
 	}
 	c.Everywhere = min(p.everywhereLocked(), o.HighWatermark)
 	if r := p.mu.reaping; r != nil && r.pins > 0 {
@@ -188,31 +184,14 @@ func (p *Partition) readBetweenCompactions(rng *log.Range, read func()) compacti
 	}
 }
 
-// electability says whether a leader election may rely on a follower's log. An electable follower has all committed
-// records, so it has seen every removed tombstone, and must never be told to discard its log.
-type electability uint8
-
-const (
-	// perhapsElectable means that the follower is in the ISR or ELR but has restarted and may have lost records. If
-	// it fetches below removed tombstones, it gets no records until the metadata settles its status.
-	perhapsElectable electability = iota + 1
-	electable
-)
-
 // noteFollowerFetchLocked records a follower's fetch offset, and adds the leader's tombstone state and the
-// follower's electability to the result.
+// facts for follower.Fetch.Tell to the result.
 func (p *Partition) noteFollowerFetchLocked(r FollowerRead, result *FollowerResult) {
 	result.Told.ReapableOnAll, result.Told.CleanTarget = p.everywhereLocked(), p.wantedLocked()
-	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
-		switch {
-		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
-			result.standing = perhapsElectable
-		// Compacted records are committed, even if a crash has moved the high watermark back. A follower that
-		// fetches below them has lost records, possibly without knowing, and is treated as not electable.
-		case r.From >= max(p.highLocked(), p.log.Ledger().Cleaned):
-			result.standing = electable
-		}
-	}
+	t := p.mu.term
+	result.fetch = follower.Fetch{IsInISR: slices.Contains(t.ISR, r.Replica), IsInELR: slices.Contains(t.ELR, r.Replica),
+		IsCandidate: slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}),
+		From:        r.From, HighWatermark: p.highLocked(), Cleaned: p.log.Ledger().Cleaned}
 	if x := p.mu.reaping; x != nil {
 		result.orphaned = x.orphaned
 		if l, behind := x.behind[r.Replica]; behind && l.at != r.From {
@@ -235,98 +214,6 @@ func (p *Partition) adoptLedger() {
 		r := p.tombstonesLocked()
 		r.orphaned = max(r.orphaned, end+1) // The disk is full, so keep the value in memory.
 	}
-}
-
-// isCompacted reports whether compaction on the leader or on this replica affects how the fetch response r must be
-// applied.
-func (p *Partition) isCompacted(r Replicated) bool {
-	return r.Told.SupersedeEnd > 0 || r.From < p.log.CompactionState().SupersedeEnd
-}
-
-func (p *Partition) copyStateLocked() compaction.FollowerLog {
-	r, rules, own := p.tombstonesLocked(), &p.mu.following.rules, p.log.Ledger()
-	return compaction.FollowerLog{Start: p.log.Start(), End: p.log.End(), FirstSource: r.began, Cleaned: own.Cleaned,
-		SupersedeEnd: own.SupersedeEnd, Reaped: own.Reaped,
-		PredatesRecovery: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
-}
-
-// MustPrepare reports whether Replicate must do blocking disk I/O before it can append these records, because of
-// compaction or because of the records' age.
-func (p *Partition) MustPrepare(r Replicated) bool {
-	if r.hasOldDates(p) || len(r.Producers) > 0 {
-		return true
-	}
-	if r.Code != kafka.ErrNone || !p.isCompacted(r) {
-		return false
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	anew, inherited := p.copyRulesLocked(p.copyStateLocked(), r)
-	own := p.log.Ledger()
-	return anew || !inherited(own).Equal(own)
-}
-
-// copyRulesLocked decides whether the follower must discard its log and copy the partition again (`anew`). If not,
-// `inherited` merges the leader's compaction state into the follower's ledger. Injected faults can alter both
-// results.
-func (p *Partition) copyRulesLocked(c compaction.FollowerLog, r Replicated) (anew bool,
-	inherited func(compaction.Ledger) compaction.Ledger) {
-	_, matched := p.mu.following.rules.Progress(0)
-	// Check for deleted keys only when the follower first reconnects. A leader of release 0.1.0 removes tombstones
-	// while a follower is still copying, so a continuous check would restart the copy forever.
-	returns := !matched && !p.mu.following.electable
-	anew = c.MustRecopy(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() || returns && c.ServesDeleted(r.Told)
-	if matched && c.End >= r.HighWatermark {
-		// Keep the log, because the leader may be expanding the ISR with this follower based on its reported
-		// progress.
-		anew = false
-	}
-	if p.planted.InheritNothing {
-		r.Told.Reaped = 0
-	}
-	return anew, func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) }
-}
-
-// prepare updates a follower's compaction ledger before it appends records of a compacted log. It returns anew=true
-// if the follower must discard its log, because it may hold a value whose tombstone is gone or lack a value that
-// the leader has. The caller holds the partition's turn lock.
-func (p *Partition) prepare(r Replicated) (anew bool, err error) {
-	if !p.isCompacted(r) {
-		return false, nil
-	}
-	p.mu.Lock()
-	c := p.copyStateLocked()
-	if c.Start == c.End {
-		p.mu.reaping.began = r.Told.Source(r.Epoch)
-	}
-	anew, inherited := p.copyRulesLocked(c, r)
-	if !anew {
-		p.mu.reaping.inherited = r.Epoch
-	}
-	p.mu.Unlock()
-	if own := p.log.Ledger(); anew || inherited(own).Equal(own) {
-		return anew, nil
-	}
-	return false, p.log.ChangeLedger(inherited)
-}
-
-// ErrStillElectable reports that a follower must discard its log but cannot do so yet, because it could still be
-// elected leader.
-var ErrStillElectable = errors.New("this replica has missed deleted keys, and copies its partition anew " +
-	"as soon as the controller knows that it cannot lead")
-
-// resetLog empties the log of a follower that has missed tombstones. A follower that can still be elected keeps its
-// log until the metadata rules that out, because it would otherwise lead with an empty log. The caller holds the
-// partition's turn lock.
-func (p *Partition) resetLog(r Replicated, a *after) error {
-	p.mu.Lock()
-	electable, inSync := p.mu.following.electable, p.mu.following.copies
-	p.mu.Unlock()
-	if electable {
-		a.missed = r.Told.Reaped
-		return ErrStillElectable
-	}
-	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch, inSync) })
 }
 
 // noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 )
@@ -128,7 +129,8 @@ func followOnce(n, l *node) error {
 	}
 	r := l.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true,
 		CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: n.epoch})
-	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
+	a := partition.Replicated{Response: follower.Response{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging,
+		HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}}
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)
 		_, err := r.Range.Source.ReadAt(a.Records, r.Range.Position)

@@ -1,6 +1,6 @@
 // Package partition is one replica of a topic-partition: its log, its role (it
 // leads, follows, or neither) and the requests that wait for it, all under one
-// mutex. What is committed and where logs part is decided by isr, a value; reads,
+// mutex. What is committed is decided by isr, and a follower's step by follower; reads,
 // appends, flush reports and what followers say meet here and nowhere else.
 //
 // What it is not: it owns no goroutine and no file, knows no wire format, sends
@@ -52,13 +52,14 @@
 //	read.go       reads of consumers, repairs and backups, look-ups, waiting for data
 //	read_follower.go  the leader's answer to a follower's fetch
 //	read_tier.go  reads and look-ups of evicted records
-//	replica.go    a follower: what to fetch, what to take over, what to report
+//	replica.go    a follower: what to fetch and what to report
+//	replicate.go  a response or a push: the facts for follower.Decide, and its step
 //	leader_contact.go  a follower that is out of touch sends consumers back
-//	tail.go       records that a blind leader lacks
+//	tail.go       the replica's blind spot
 //	pushes.go     small batches without a fetch: when a leader pushes, and what a follower takes
 //	pushes_begin.go  when a fetch turns into pushes
 //	trim.go       deleting the oldest records, so that no election brings them back
-//	compaction.go  compaction: what every replica has, and who begins anew
+//	compaction.go  compaction: what every replica has
 //	tombstone_expiry.go  compaction: where tombstones have had their time
 //	throttle.go   how fast replicas copy that are not in sync
 //	reassign_throttle.go  how fast they copy for the planner

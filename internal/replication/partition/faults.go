@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/platform/plant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/producer"
@@ -49,6 +50,27 @@ type Faults struct {
 	ExpiresEvicted bool
 	// KeepsForcedLog lets a replica lead although its log does not continue the records in the store.
 	KeepsForcedLog bool
+}
+
+// bendFacts has planted faults edit what follower.Decide is told.
+func (x *Faults) bendFacts(f *follower.Facts, r *Replicated) {
+	if x.DatesCopiesAnew {
+		r.Dates = log.Dates{}
+	}
+	if x.ForgetReaped {
+		f.Origin.Source = r.Told.Source(r.Epoch)
+	}
+}
+
+// bendStep has planted faults edit what follower.Decide has decided.
+func (x *Faults) bendStep(step follower.Step) follower.Step {
+	if x.InheritNothing {
+		step.Reaped = 0
+	}
+	if x.CutsInSilence && step.Action == follower.SetAside {
+		step.Action = follower.Truncate
+	}
+	return step
 }
 
 // bendProgressLocked has planted faults edit what a follower reports.

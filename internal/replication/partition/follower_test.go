@@ -11,7 +11,9 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
 )
 
@@ -267,6 +269,67 @@ func TestFollower_SurrendersBelowItsLogStart(t *testing.T) {
 	b.powerCut()
 	b.start()
 	b.wantHolds("new@2")
+}
+
+// B is empty, and starts above the end of the chosen replica, which then writes other records there.
+func TestFollower_ReopensAnEmptyLogAfterAForcedRecovery(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, late := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a, late)
+	a.produce("x")
+	c.catchUp(late)
+	late.deaf, late.fenced = true, true
+	c.setISR(a)
+	a.produce("y")
+	a.produce("z")
+	a.flush()
+	if _, code := a.DeleteRecords(3); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	b.fetch()
+	b.wantHigh(3)
+	late.deaf, late.fenced = false, false
+	b.surrender = isr.Surrender{Epoch: c.epoch + 1, Cut: 1}
+	c.elect(late, late)
+	late.produce("new")
+	late.produce("newer")
+	b.fetch()
+	if o := b.Offsets(); o.LogStart != 1 || o.LogEnd != 1 || o.HighWatermark != 1 || o.Durable != 1 {
+		t.Errorf("offsets = %+v, want all of them at 1", o)
+	}
+	b.powerCut()
+	b.start()
+	if high, lost := b.Lost(); lost {
+		t.Errorf("after a restart, B reports a loss below %d", high)
+	}
+	c.catchUp(b)
+	b.wantHolds("new@2 newer@2")
+}
+
+// A caller that must not wait gets a truncation back. A divergence that names nothing, and any response to a failed
+// replica, change nothing either.
+func TestFollower_KeepsItsLog(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(b, a, b)
+	b.produce("gone")
+	c.elect(a, a)
+	hurried, idle, late := b.ask(), b.ask(), b.ask()
+	hurried.answer.NoWait = true
+	if err := hurried.arrive(); !errors.Is(err, partition.ErrWouldWait) {
+		t.Errorf("a truncation without waiting: %v, want ErrWouldWait", err)
+	}
+	idle.answer.Diverging = &partition.EpochEnd{Epoch: 1, End: 1}
+	err := idle.arrive()
+	if _, ok := errors.AsType[*follower.NotDivergingError](err); !ok {
+		t.Errorf("a divergence at the log end: %v, want a NotDivergingError", err)
+	}
+	failure := errors.New("failed")
+	b.Failed(failure)
+	if err := late.arrive(); !errors.Is(err, failure) {
+		t.Errorf("a truncation of a failed replica: %v, want its failure", err)
+	}
+	b.wantHolds("gone@1")
 }
 
 // While B copies what it gives up, the metadata goes on. What was copied is not cut off

@@ -36,8 +36,8 @@ func TestFollower_TheLogStartIsInsideABatch(t *testing.T) {
 			t.Errorf("a damaged batch: %v, the log ends at %d", err, b.Offsets().LogEnd)
 		}
 		c.must(b.ask().arrive())
-		if o := b.Offsets(); o.LogStart != 5 || o.LogEnd != 11 {
-			t.Errorf("the replica has [%d, %d), want [5, 11)", o.LogStart, o.LogEnd)
+		if o := b.Offsets(); o.LogStart != 5 || o.LogEnd != 10 {
+			t.Errorf("the replica has [%d, %d), want only the first batch, [5, 10)", o.LogStart, o.LogEnd)
 		}
 		if crash {
 			b.powerCut()
@@ -46,6 +46,7 @@ func TestFollower_TheLogStartIsInsideABatch(t *testing.T) {
 				c.must(b.ask().arrive())
 			}
 		}
+		c.must(b.ask().arrive())
 		b.flush()
 		c.must(b.ask().arrive())
 		b.wantHolds(a.holds())

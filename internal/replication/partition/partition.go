@@ -150,7 +150,7 @@ type Partition struct {
 	outward  *outward
 	lost     kafka.Offset    // the high watermark that the log was found below; NoOffset
 	turn     turn.Turn       // held by who changes the role, or a follower's log
-	keeping  chan struct{}   // held by who copies what is to be cut off, and taken before the turn; nil before the first
+	keeping  turn.Turn       // held by who copies what is to be cut off, and taken before the turn
 	trimming turn.Turn       // held by who deletes records without the metadata, see Tiered.lockUntiered
 	received []record.Header // of the answer that is being taken over; the turn's
 

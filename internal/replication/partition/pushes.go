@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/log"
 )
@@ -247,31 +248,13 @@ func (x Pushes) Awaits(replica kafka.BrokerID, epoch kafka.LeaderEpoch, end kafk
 // must not block.
 type Reporter interface{ Progressed(*Partition) }
 
-// Take appends a pushed piece on a follower, like Partition.Replicate, and reports whether it was accepted. The
-// piece must come from the current leader and start at the log end, and a fetch must have matched the log in this
-// epoch. The caller must start the flush. Later progress is reported to `to`.
+// Take appends a pushed piece on a follower, like Partition.Replicate, and reports whether it was accepted. The caller
+// must start the flush. Later progress is reported to `to`.
 func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
-	p := x.p
-	r := Replicated{Epoch: piece.Epoch, From: piece.From, Records: piece.Records, HighWatermark: piece.HighWatermark,
-		KeepReserve: true, Later: true}
-	var a after
-	p.takeTurn()
-	p.mu.Lock()
-	_, matched := p.mu.following.rules.Progress(0)
-	fits := p.freshLocked(r) && matched && p.mu.following.leader == leader
-	p.mu.Unlock()
-	taken := fits && x.isPushable() && !p.isCompacted(r) && p.examine(r) == nil
-	p.mu.Lock()
-	if taken && len(r.Records) > 0 {
-		p.mu.following.reporter = to
-	}
-	taken = taken && p.takeOverLocked(r, &a) == nil
-	p.detectChangesLocked(&a)
-	p.mu.Unlock()
-	p.forgetReceived()
-	p.endTurn()
-	p.finish(&a)
-	return taken
+	push := follower.Response{IsPushed: true, PushedBy: leader, Epoch: piece.Epoch, From: piece.From, Records: piece.Records,
+		HighWatermark: piece.HighWatermark}
+	action, err := x.p.replicate(&Replicated{Response: push, KeepReserve: true, Later: true, NoWait: true, reporter: to})
+	return action == follower.Append && err == nil
 }
 
 // ResetReporter sends the follower's progress to Options.Progressed again. The caller must repeat any report that

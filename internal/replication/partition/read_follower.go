@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/log"
 )
@@ -29,7 +30,7 @@ type FollowerResult struct {
 	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
 	// state below the local log start. With records, it has the original checksums of compacted batches.
 	Producers []byte
-	standing  electability
+	fetch     follower.Fetch
 	orphaned  kafka.Offset // see reaping
 }
 
@@ -38,12 +39,12 @@ type FollowerResult struct {
 func (p *Partition) ReadForFollower(r FollowerRead) (result FollowerResult) {
 	state := p.readBetweenCompactions(&result.Range, func() { result = p.readAsReplica(r) })
 	state.Reaped = max(state.Reaped, result.orphaned)
-	switch {
-	case result.Code != kafka.ErrNone || state.SupersedeEnd == 0 || result.standing == electable:
-	case result.standing == perhapsElectable && r.From < state.Reaped:
+	switch tellsState, sendsRecords := result.fetch.Tell(state); {
+	case result.Code != kafka.ErrNone:
+	case !sendsRecords:
 		result.Range.Release()
 		result.Range = log.Range{}
-	default:
+	case tellsState:
 		result.Told.SupersedeEnd, result.Told.Reaped, result.Told.ReapCount = state.SupersedeEnd, state.Reaped, state.ReapCount
 	}
 	if result.Range.Length > 0 {

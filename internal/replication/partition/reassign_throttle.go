@@ -67,7 +67,7 @@ func (c *reassignThrottle) limit(t *Throttle, pos *FetchPosition) {
 
 // charge charges the throttle for a fetch response that extended the log to `end`, and stops throttling once the
 // follower reaches the high watermark.
-func (c *reassignThrottle) charge(t *Throttle, r Replicated, end kafka.Offset) {
+func (c *reassignThrottle) charge(t *Throttle, r *Replicated, end kafka.Offset) {
 	if t == nil || c.state == unthrottled || c.state == arrived {
 		return
 	}

@@ -73,7 +73,7 @@ func (x diskReserve) keepReserveLocked(r FollowerRead) bool {
 
 // mayAppend reports whether a follower with a full disk may use its reserve to append the fetched records. The
 // caller holds the partition's turn lock.
-func (x diskReserve) mayAppend(r Replicated) bool {
+func (x diskReserve) mayAppend(r *Replicated) bool {
 	p := x.p
 	ofCoordinator := p.Topic() == kafka.TransactionsTopic
 	transactional := ofCoordinator || p.log.Producers().HadTransactions() ||

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
@@ -360,7 +361,8 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	r := leader.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20,
 		MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: incarnation,
 		LogStart: at.LogStart})
-	a := partition.Replicated{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging, HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}
+	a := partition.Replicated{Response: follower.Response{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging,
+		HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}}
 	a.Told, a.KeepReserve, a.Producers = r.Told, r.KeepReserve, r.Producers
 	if r.Range.Source != nil {
 		a.Records = make([]byte, r.Range.Length)

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/purgatory"
 )
@@ -221,8 +222,8 @@ func (p *Partition) Follow(f Following) {
 	p.mu.Lock()
 	if p.mu.role != follows || f.Epoch != p.mu.epoch {
 		p.endTermLocked(f.Epoch, follows, &a)
-		p.mu.following = following{rules: isr.NewFollower(f.Epoch, p.mu.high).Surrendering(f.Surrender)}
-		if p.mu.following.rules.Surrenders(history{p.log}) {
+		p.mu.following = following{rules: isr.NewFollower(f.Epoch, p.mu.high), forced: f.Surrender}
+		if f.Surrender.Covers(p.log.LastEpoch()) {
 			p.forgiveLocked()
 		}
 	}
@@ -291,8 +292,7 @@ func (p *Partition) Flushed(end kafka.Offset) {
 	case p.mu.role == leads:
 		p.applyLocked(p.mu.lead.Flushed(end, p.clock.Now()), &a)
 	case p.mu.role == follows:
-		_, matched := p.mu.following.rules.Progress(end)
-		a.progressed, a.reporter = grew && matched, p.mu.following.reporter
+		a.progressed, a.reporter = grew && p.mu.following.rules.HasMatched(), p.mu.following.reporter
 	}
 	p.noteLocked()
 	p.release(&a)
@@ -333,12 +333,12 @@ func (p *Partition) forgiveLocked() {
 }
 
 func isDiverged(err error) bool {
-	_, ok := errors.AsType[*DivergedBelowHighWatermarkError](err)
+	_, ok := errors.AsType[*follower.DivergedBelowHighWatermarkError](err)
 	return ok
 }
 
 // Err is why this replica takes nothing any more: a
-// *DivergedBelowHighWatermarkError, a failure of its log or of its data directory;
+// *follower.DivergedBelowHighWatermarkError, a failure of its log or of its data directory;
 // nil while it does.
 func (p *Partition) Err() error {
 	p.mu.Lock()

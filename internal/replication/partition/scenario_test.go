@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/log"
@@ -485,7 +486,7 @@ func TestScenario_LeaderLacksWhatIsCommitted(t *testing.T) {
 	for i := range 2 {
 		b.Follow(partition.Following{Epoch: c.epoch, Leader: 1})
 		err := b.askOf(empty, b.epoch).arrive()
-		diverged, ok := errors.AsType[*partition.DivergedBelowHighWatermarkError](err)
+		diverged, ok := errors.AsType[*follower.DivergedBelowHighWatermarkError](err)
 		if !ok || diverged.HighWatermark < 2 || diverged.Cut != 0 {
 			t.Fatalf("start %d: %v", i, err)
 		}
@@ -578,7 +579,7 @@ func TestReplicate_RefusesWhatDoesNotFit(t *testing.T) {
 		"no epoch":            change(func(p []byte) []byte { record.SetBase(p, 0, -1); return p }),
 		"a falling epoch":     change(func(p []byte) []byte { record.SetBase(p[size:], 1, 0); return p }),
 		"garbage":             change(func(p []byte) []byte { clear(p); return p }),
-		"out of a good range": {Epoch: 1, From: 0, Code: kafka.ErrOffsetOutOfRange},
+		"out of a good range": {Response: follower.Response{Epoch: 1, From: 0, Code: kafka.ErrOffsetOutOfRange}},
 	} {
 		if err := b.Replicate(answer); !errors.Is(err, partition.ErrUnfit) {
 			t.Errorf("%s: %v", name, err)
@@ -588,14 +589,15 @@ func TestReplicate_RefusesWhatDoesNotFit(t *testing.T) {
 		}
 	}
 	for name, answer := range map[string]partition.Replicated{
-		"of another epoch":    {Epoch: 2, From: 0, Records: good.answer.Records},
-		"of another position": {Epoch: 1, From: 1, Records: good.answer.Records},
+		"of another epoch":    {Response: follower.Response{Epoch: 2, From: 0, Records: good.answer.Records}},
+		"of another position": {Response: follower.Response{Epoch: 1, From: 1, Records: good.answer.Records}},
 	} {
 		if err := b.Replicate(answer); err != nil || b.Log().End() != 0 {
 			t.Errorf("%s: %v, log end %d", name, err, b.Log().End())
 		}
 	}
-	if err := b.Replicate(partition.Replicated{Epoch: 1, Code: kafka.ErrFencedLeaderEpoch}); !errors.Is(err, kafka.ErrFencedLeaderEpoch) {
+	fenced := follower.Response{Epoch: 1, Code: kafka.ErrFencedLeaderEpoch}
+	if err := b.Replicate(partition.Replicated{Response: fenced}); !errors.Is(err, kafka.ErrFencedLeaderEpoch) {
 		t.Errorf("a fenced epoch: %v", err)
 	}
 	c.must(good.arrive())

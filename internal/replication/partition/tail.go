@@ -1,9 +1,6 @@
 package partition
 
-import (
-	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/isr"
-)
+import "holdfast/internal/replication/isr"
 
 // Tail groups the partition's methods that deal with a follower's records that the leader lacks.
 type Tail struct{ p *Partition }
@@ -24,21 +21,4 @@ func (t Tail) AllInSync() {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	t.p.mu.blind = isr.BlindSpot{}
-}
-
-// mayBeAcknowledged reports whether truncating at `from` could drop acknowledged records, in which case the
-// follower must use setAside.
-func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
-	p := t.p
-	return from < p.log.End() && leader.MayHideAcked(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.CutsInSilence
-}
-
-// setAside saves the records from offset `from` on to a separate file and then truncates the log. The caller holds
-// the partition's turn lock.
-func (t Tail) setAside(from kafka.Offset, leader isr.BlindSpot) error {
-	p := t.p
-	return p.giveUp(func() (truncate func() error, err error) {
-		restored := leader.IsRestore(p.log.Ages().LastAppend())
-		return func() error { return p.storage.Cut(p.log, from) }, p.storage.SetAside(p.log, from, restored)
-	})
 }

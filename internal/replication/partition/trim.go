@@ -90,18 +90,3 @@ func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Tri
 	a.wake = p.mu.fetchers.TakeAll(a.wake)
 	return p.mu.lead.Trimmed(before), kafka.ErrNone
 }
-
-// followStart raises a follower's log start offset to the leader's, but not beyond the high watermark or the
-// follower's log end.
-func (p *Partition) followStart(r Replicated) error {
-	start := min(r.LogStart, r.HighWatermark, p.log.End())
-	if start <= p.log.Start() {
-		return nil
-	}
-	// Followers record this too, because this replica may be the leader when a share group next checks for missed
-	// records.
-	if p.isListenedTo() {
-		p.log.SkippedOffsets().BeforeRemoval(start)
-	}
-	return p.log.SetStart(start)
-}

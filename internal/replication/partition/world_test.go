@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/tests/harness/sizetest"
@@ -206,7 +207,7 @@ func (w *chaos) arrive(f fetching) {
 	w.note("%s takes the answer at %d: %v, log end %d", f.n.name, f.asked.From, err, f.n.Log().End())
 	_, code := errors.AsType[kafka.ErrorCode](err)
 	// Two answers to one question may come: the second has nothing to cut.
-	_, nothing := errors.AsType[*isr.NotDivergingError](err)
+	_, nothing := errors.AsType[*follower.NotDivergingError](err)
 	late := f.answer.Diverging != nil && errors.Is(err, partition.ErrUnfit)
 	if err != nil && !code && !nothing && !late {
 		w.t.Errorf("%s: %v", f.n.name, err)

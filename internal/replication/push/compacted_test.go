@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/partition"
 )
 
@@ -46,9 +47,9 @@ func TestPush_OfACompactedTopicWaitsUntilNothingElseIsToBeSaid(t *testing.T) {
 
 func TestPush_KeepsTheFollowersLimitsForCompaction(t *testing.T) {
 	x := newPair(t)
-	told := partition.Replicated{Epoch: x.epoch, From: x.follower.Log().End(), HighWatermark: x.committed()}
+	told := follower.Response{Epoch: x.epoch, From: x.follower.Log().End(), HighWatermark: x.committed()}
 	told.Told.ReapableOnAll, told.Told.CleanTarget = 1, 2
-	x.must(x.follower.Replicate(told))
+	x.must(x.follower.Replicate(partition.Replicated{Response: told}))
 	x.write(10)
 	x.deliver()
 	if got, err := x.follower.Cleanable(time.Hour); err != nil || got.Everywhere != 1 || got.Wanted != 2 {

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -161,8 +162,8 @@ func (x *pair) readParked() partition.FollowerResult {
 		source.Release()
 		x.must(err)
 	}
-	x.must(x.follower.Replicate(partition.Replicated{Epoch: x.asked.Epoch, From: x.asked.From, Records: records, Code: got.Code,
-		HighWatermark: got.Offsets.HighWatermark, LogStart: got.Offsets.LogStart, Told: got.Told}))
+	x.must(x.follower.Replicate(partition.Replicated{Response: follower.Response{Epoch: x.asked.Epoch, From: x.asked.From, Records: records,
+		Code: got.Code, HighWatermark: got.Offsets.HighWatermark, LogStart: got.Offsets.LogStart, Told: got.Told}}))
 	x.offer.ReapableOnAll, x.offer.CleanTarget = got.Told.ReapableOnAll, got.Told.CleanTarget
 	return got
 }

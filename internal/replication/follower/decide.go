@@ -1,0 +1,253 @@
+// Package follower decides what a follower does with its log when a fetch response or a push arrives from its leader.
+// It is pure. partition/replicate.go collects the facts and carries the step out.
+//
+// Deviations from Apache Kafka:
+//   - A follower does not cut below its own high watermark. It goes offline instead.
+package follower
+
+import (
+	"errors"
+	"fmt"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/compaction"
+)
+
+// Decide returns the step that a follower takes for a response. These are all cases. The first one that applies decides.
+//
+//	    case                                                                               step
+//	1   the replica does not follow, or is removing records, or the response is for
+//	    another leader epoch, or for another offset than the log end                       Ignore
+//	2   the replica has failed                                                             Ignore, with that error
+//	3   a push                                                                             Append if it fits, else Ignore
+//	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
+//	5   there was a forced recovery, and a log without any epoch starts above both
+//	    Forced.Cut and the leader's log start                                              Reopen
+//	6   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
+//	7   any other OFFSET_OUT_OF_RANGE                                                      Refuse
+//	    a divergence, and
+//	8       the log has already matched in this leader epoch                               Refuse
+//	9       there is neither a record nor an epoch to remove                               RefuseTruncation
+//	10      it lies below the high watermark, and no forced recovery allows that           GoOffline
+//	11      the log predates a forced recovery                                             Surrender
+//	12      the first record to remove has an epoch below the leader's Blind.Below         SetAside
+//	13      none of these                                                                  Truncate
+//	14  the log is empty, and starts inside the first batch, which is no filler            Rewind, and decide again
+//	    compaction requires a new copy of the log (see mustRecopy), and
+//	15      the replica is electable                                                       ReportLoss
+//	16      it is not                                                                      Recopy
+//	17  anything else, with or without records                                             Append
+//
+// A divergence names an epoch and its end in the leader's log. It lies at that end, or where this log's epochs up to that
+// one end, whichever is lower. Only Append takes records or the high watermark from the response (KAFKA-14704).
+func Decide(f *Facts, r *Response) Step {
+	switch {
+	case !f.IsFollowing || f.IsRemoving || r.Epoch != f.Epoch || r.From != f.End: // Case 1.
+		return Step{Action: Ignore}
+	case f.Failure != nil: // Case 2.
+		return Step{Action: Ignore, Err: f.Failure}
+	case r.IsPushed: // Case 3.
+		return f.decidePush(r)
+	case r.Code != kafka.ErrNone && r.Code != kafka.ErrOffsetOutOfRange: // Case 4.
+		return Step{Action: Ignore, Err: r.Code}
+	// Case 5. The leader may have written other records below this log's start, and there is no epoch to compare.
+	case f.predatesRecovery() && f.LastEpoch == kafka.NoLeaderEpoch && f.Start > max(f.Forced.Cut, r.LogStart) && !f.HasRewound:
+		return Step{Action: Reopen, To: max(f.Forced.Cut, r.LogStart)}
+	case r.Code == kafka.ErrOffsetOutOfRange && r.LogStart > f.End: // Case 6. All records here were deleted or evicted.
+		return Step{Action: Restart, To: r.LogStart}
+	case r.Code == kafka.ErrOffsetOutOfRange: // Case 7.
+		return Step{Action: Refuse, Err: fmt.Errorf("out of the range of a log that starts at %d", r.LogStart)}
+	case r.Diverging != nil:
+		return f.decideDivergence(*r.Diverging, r.Blind)
+	}
+	return f.decideRecords(r)
+}
+
+// decidePush accepts a push only if it needs nothing that a fetch response alone can carry.
+func (f *Facts) decidePush(r *Response) Step {
+	if f.HasMatched && r.PushedBy == f.Leader && !f.IsPageCached && f.End >= f.SupersedeEnd {
+		return Step{Action: Append}
+	}
+	return Step{Action: Ignore}
+}
+
+func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step {
+	to := isr.TruncationPoint(f.Log, leader)
+	switch {
+	// Case 8. A leader only appends, so this is a late response about a log that was truncated and has grown again.
+	case f.HasMatched:
+		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, and has matched before", leader.Epoch, leader.End)}
+	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 9.
+		return Step{Action: RefuseTruncation, Err: &NotDivergingError{Leader: leader, Own: isr.EpochEnd{Epoch: f.LastEpoch, End: f.End}}}
+	case to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut): // Case 10.
+		return Step{Action: GoOffline, Err: &DivergedBelowHighWatermarkError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark}}
+	case f.predatesRecovery(): // Case 11. The high watermark here may be old, so any record may be committed.
+		return Step{Action: Surrender, To: to}
+	case to < f.End && blind.MayHideAcked(f.Log.EpochAt(to)): // Case 12.
+		return Step{Action: SetAside, To: to}
+	}
+	return Step{Action: Truncate, To: to} // Case 13.
+}
+
+func (f *Facts) decideRecords(r *Response) Step {
+	first, err := record.ParseHeader(r.Records)
+	endsInside := err == nil && first.BaseOffset < f.End && f.End < first.End()
+	if endsInside && !first.IsFiller() && f.Start == f.End { // Case 14. DeleteRecords has put the leader's log start there.
+		return Step{Action: Rewind, To: first.BaseOffset, BatchSize: min(len(r.Records), first.Size())}
+	}
+	step := Step{Action: Append, To: min(r.LogStart, r.HighWatermark), Clips: endsInside && first.IsFiller()}
+	if r.Told.SupersedeEnd > 0 || f.End < f.SupersedeEnd { // Compaction matters.
+		own := compaction.FollowerLog{Start: f.Start, End: f.End, FirstSource: f.Origin.Source, Cleaned: f.Cleaned,
+			SupersedeEnd: f.SupersedeEnd, Reaped: f.Reaped, PredatesRecovery: f.predatesRecovery() && f.Origin.LedgerEpoch < f.Forced.Epoch}
+		step.Origin = f.Origin
+		if f.Start == f.End {
+			step.Origin.Source = r.Told.Source(r.Epoch)
+		}
+		switch recopy := f.mustRecopy(own, r); {
+		case recopy && f.IsElectable: // Case 15. It could be elected with an empty log.
+			return Step{Action: ReportLoss, Err: ErrStillElectable, Origin: step.Origin}
+		case recopy: // Case 16.
+			return Step{Action: Recopy, Origin: step.Origin}
+		}
+		step.Origin.LedgerEpoch = r.Epoch
+		inherited := own.Inherited(compaction.Ledger{}, r.Told)
+		if inherited.SupersedeEnd > f.SupersedeEnd || inherited.Reaped > f.Reaped {
+			step.SupersedeEnd, step.Reaped = inherited.SupersedeEnd, inherited.Reaped
+		}
+	}
+	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || f.LacksDates || len(r.Producers) > 0
+	return step // Case 17.
+}
+
+// mustRecopy reports whether the log may have a value that was deleted, or lack a value that the leader has.
+func (f *Facts) mustRecopy(own compaction.FollowerLog, r *Response) bool {
+	switch {
+	case f.HasMatched && f.End >= r.HighWatermark: // The leader may be expanding the ISR with this replica.
+		return false
+	case own.MustRecopy(r.Told, r.Epoch): // It has records, ends below the leader's Reaped, and began with another Source.
+		return true
+	case own.LacksKeys(): // Its ledger predates a forced recovery, and it ends below its own SupersedeEnd.
+		return true
+	}
+	// It reaches the leader's Reaped, but its own start, Cleaned and Reaped are all lower. This counts only at the first
+	// response, because a leader of release 0.1.0 removes tombstones during a copy, which would then never end.
+	return !f.HasMatched && !f.IsElectable && own.ServesDeleted(r.Told)
+}
+
+// predatesRecovery reports whether there was a forced recovery, and the log has no epoch from then on.
+func (f *Facts) predatesRecovery() bool { return f.Forced.Covers(f.LastEpoch) }
+
+// Step is the result of Decide. The fields below Origin are for the action that they name.
+type Step struct {
+	Action Action
+	To     kafka.Offset
+	Err    error
+	Origin Origin // Origin replaces Facts.Origin, unless it is zero.
+
+	BatchSize            int          // Rewind: the size of the first batch, which is the only one to take.
+	SupersedeEnd, Reaped kafka.Offset // Append: the compaction ledger is first raised to these.
+	Clips                bool         // Append: the first batch is a filler, whose part below the log end is dropped.
+	storesFirst          bool
+}
+
+// Action is what the caller of Decide does. After an error, the follower fetches again with a backoff.
+type Action uint8
+
+// The actions from Truncate on remove records, or move an empty log.
+const (
+	Ignore           Action = iota // Change nothing, and return Err, which may be nil.
+	Refuse                         // Change nothing, and return Err as an ErrUnfit.
+	RefuseTruncation               // Change nothing, and return Err.
+	ReportLoss                     // Keep the log, and tell the controller that it lacks committed records.
+	Append                         // Verify the batches, raise the log start to To, append, and follow the high watermark.
+	GoOffline                      // Keep the log, and stop following until this replica leads or a recovery is forced.
+	Truncate                       // Remove the records and epochs from To on.
+	SetAside                       // Truncate, after a copy of the records is saved. They may have been acknowledged.
+	Surrender                      // Like SetAside, but the high watermark goes down. Below SupersedeEnd, all records go.
+	Recopy                         // Empty the log, after a copy is saved that stays until the replica is in sync.
+	Restart                        // Empty the log without a copy, and continue at To, which is above its end.
+	Reopen                         // Let the empty log continue at To, which is below its start.
+	Rewind                         // Like Reopen, after the first batch is verified. The producer state stays.
+)
+
+// Truncates reports whether the action removes records from the end of the log.
+func (a Action) Truncates() bool { return a == Truncate || a == SetAside || a == Surrender || a == Recopy }
+
+// WaitsForDisk reports whether the step has to run where it holds up no other partition. GoOffline is the outcome of a
+// truncation, and is reported from there.
+func (s Step) WaitsForDisk() bool { return s.Action >= GoOffline || s.storesFirst }
+
+// Facts describe the replica when the response is applied.
+type Facts struct {
+	IsFollowing, IsRemoving bool
+	Failure                 error
+	Epoch                   kafka.LeaderEpoch
+	Leader                  kafka.BrokerID
+	IsElectable             bool          // The replica's metadata has it in the ISR or the ELR.
+	Forced                  isr.Surrender // Forced is the last forced recovery. It is zero if the replica was electable when Epoch began.
+	HasMatched              bool          // The replica has taken an Append or a Restart in this leader epoch.
+	HasRewound              bool          // The replica has taken a Rewind for this response.
+	IsPageCached            bool          // The topic is in page-cache mode, where the leader counts fetches as progress.
+	LacksDates              bool          // The append times of the response's records are not stored yet, and have to be.
+
+	Log                           Epochs
+	LastEpoch                     kafka.LeaderEpoch
+	Start, End, HighWatermark     kafka.Offset
+	Cleaned, SupersedeEnd, Reaped kafka.Offset // These come from the log's compaction.Ledger.
+	Origin                        Origin
+}
+
+// Epochs answers about the leader epochs of the follower's log.
+type Epochs interface {
+	isr.History
+	EpochAt(kafka.Offset) kafka.LeaderEpoch
+}
+
+// Origin is what this process remembers of how it has copied a compacted log.
+type Origin struct {
+	Source      compaction.Source // Source is the state of the leader's log from which the first records came.
+	LedgerEpoch kafka.LeaderEpoch // LedgerEpoch is the last leader epoch in which the leader's ledger was inherited.
+}
+
+// Response is one partition's part of a fetch response, or a push.
+type Response struct {
+	Epoch                   kafka.LeaderEpoch // Epoch and From are those of the request.
+	From                    kafka.Offset
+	Code                    kafka.ErrorCode
+	Diverging               *isr.EpochEnd // Diverging comes instead of records (KIP-595).
+	Records                 []byte        // Records are whole batches. They are not kept, and may be changed.
+	HighWatermark, LogStart kafka.Offset  // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
+	Told                    compaction.PeerState
+	Blind                   isr.BlindSpot
+	Producers               []byte // Producers is encoded producer state that the batches do not show.
+	IsPushed                bool
+	PushedBy                kafka.BrokerID
+}
+
+// ErrStillElectable is the error of ReportLoss.
+var ErrStillElectable = errors.New("this replica has missed deleted keys, and copies its partition anew " +
+	"as soon as the controller knows that it cannot lead")
+
+// DivergedBelowHighWatermarkError is the error of GoOffline. Either the leader or the follower's high watermark is wrong,
+// and a truncation could remove the last copy of an acknowledged record.
+type DivergedBelowHighWatermarkError struct {
+	Leader             isr.EpochEnd // where the leader says that the logs part
+	Cut, HighWatermark kafka.Offset
+}
+
+// Error names the cut and the high watermark.
+func (e *DivergedBelowHighWatermarkError) Error() string {
+	return fmt.Sprintf("follow: the leader's epoch %d ends at %d, which asks for a cut to %d, below the high watermark %d: "+
+		"committed records would be lost", e.Leader.Epoch, e.Leader.End, e.Cut, e.HighWatermark)
+}
+
+// NotDivergingError is the error of RefuseTruncation. Following such a response would repeat the same fetch for ever.
+type NotDivergingError struct{ Leader, Own isr.EpochEnd }
+
+// Error names both ends.
+func (e *NotDivergingError) Error() string {
+	return fmt.Sprintf("follow: the leader says that the logs part at epoch %d, offset %d; the own log ends in epoch %d at %d "+
+		"and has nothing to cut", e.Leader.Epoch, e.Leader.End, e.Own.Epoch, e.Own.End)
+}
