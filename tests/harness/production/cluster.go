@@ -107,6 +107,9 @@ func start(t *testing.T, o Options) *Cluster {
 		}
 		own := []string{fmt.Sprint("broker.rack=rack-", n.ID), "schema.registry.listen=" + RegistryURL(n.ID)}
 		n.Place.Listeners, n.Place.Set = "SASL_SSL://"+n.Place.Addr, slices.Concat(common, own, o.Set)
+		if other := os.Getenv("HOLDFAST_RIG_MIXED"); other != "" && n.ID%2 == 0 {
+			n.Place.Binary = other
+		}
 		rig.SetLogin(n.Place.Addr, c.App.Franz()...)
 		n.Place.Members = n.Place.Members[:o.Brokers]
 	}

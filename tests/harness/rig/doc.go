@@ -27,6 +27,7 @@
 //	HOLDFAST_RIG_SEED       seed of the plan; when unset 1, and the clock in a full run
 //	HOLDFAST_RIG_CPUS       GOMAXPROCS of the brokers in campaigns and production-shaped clusters; when unset 2, 8 or 32
 //	HOLDFAST_RIG_BINARY     broker to test instead of building ./cmd/holdfast
+//	HOLDFAST_RIG_MIXED      another binary, which the brokers with even ids run in production.Run
 //	HOLDFAST_RIG_FAULTY     the same with the planted faults in it
 //	HOLDFAST_RIG_DIST       directory of a release to test instead of running `make dist`
 //	HOLDFAST_RIG_PORTS      ports to use, FIRST+COUNT, for test processes side by side
