@@ -1,0 +1,191 @@
+package follower_test
+
+import (
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/follower"
+	"holdfast/internal/replication/isr"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/logfile"
+)
+
+// produced is a record, and what has really happened to it. All copies of a record share it.
+type produced struct {
+	offset      kafka.Offset
+	epoch       kafka.LeaderEpoch
+	key         int
+	isTombstone bool
+
+	committedIn          kafka.LeaderEpoch // It is 0 until the record is committed.
+	isDeleted, isEvicted bool              // A leader has raised its log start above the offset.
+	isGivenUp            bool              // An operator has forced a recovery without it.
+	isMissing            bool              // A leader was restored from a snapshot without it.
+}
+
+// mustSurvive reports whether the record may be removed only after a copy is saved.
+func (p *produced) mustSurvive() bool {
+	return p.committedIn > 0 && !p.isDeleted && !p.isEvicted && !p.isGivenUp
+}
+
+// slot is one offset of one replica's log.
+type slot struct {
+	*produced
+	batch       kafka.Offset // batch is the base offset of the record's batch.
+	isCompacted bool
+}
+
+// disk is what a restart keeps.
+type disk struct {
+	start  kafka.Offset
+	slots  []slot // slots is indexed by offset, and meaningless below start.
+	starts logfile.Epochs
+	ledger compaction.Ledger
+	high   kafka.Offset
+}
+
+func (d *disk) end() kafka.Offset { return kafka.Offset(len(d.slots)) }
+func (d *disk) epochs() epochs    { return epochs{d.starts, d.end()} }
+
+func (d *disk) snapshot() disk {
+	c := *d
+	c.slots = slices.Clone(d.slots)
+	return c
+}
+
+func (d *disk) has(p *produced) bool {
+	return p.offset >= d.start && p.offset < d.end() && d.slots[p.offset].produced == p
+}
+
+func (d *disk) append(s slot) {
+	d.starts, _ = d.starts.Assign(s.epoch, d.end())
+	d.slots = append(d.slots, s)
+}
+
+func (d *disk) raiseStart(to kafka.Offset) {
+	if to = min(to, d.end()); to > d.start {
+		d.start, d.starts = to, d.starts.CutPrefix(to)
+	}
+}
+
+func (d *disk) restartAt(start kafka.Offset) {
+	d.start, d.slots, d.starts = start, make([]slot, start), nil
+}
+
+// truncate removes whole batches, as log.Log.TruncateSuffix does.
+func (d *disk) truncate(to kafka.Offset) {
+	if to < d.start {
+		d.restartAt(to)
+	} else if to < d.end() {
+		to = max(d.start, d.slots[to].batch)
+		d.slots = d.slots[:to]
+	}
+	d.starts, d.ledger = d.starts.CutSuffix(to), d.ledger.Dirtied(to)
+}
+
+// surrender truncates as datadir.Dir.Surrender does.
+func (d *disk) surrender(to kafka.Offset) {
+	if to >= d.end() {
+		d.truncate(to)
+		return
+	}
+	if to < d.ledger.SupersedeEnd {
+		to = min(to, d.start)
+	}
+	d.giveUp(to)
+}
+
+func (d *disk) giveUp(to kafka.Offset) {
+	d.truncate(to)
+	d.ledger = d.ledger.EndingAt(d.end())
+}
+
+// compact removes the superseded records below the high watermark, and with `reaps` the tombstones. It reports whether
+// a tombstone was removed.
+func (d *disk) compact(reaps bool) (reaped bool) {
+	var isSuperseded [keys]bool
+	for at := d.high - 1; at >= d.start; at-- {
+		s := &d.slots[at]
+		switch {
+		case s.isCompacted:
+			continue
+		case isSuperseded[s.key]:
+			s.isCompacted, d.ledger = true, d.ledger.Inherit(d.high, 0)
+		case s.isTombstone && reaps:
+			s.isCompacted, d.ledger, reaped = true, d.ledger.Inherit(d.high, at+1), true
+		}
+		isSuperseded[s.key] = true
+	}
+	d.ledger.Cleaned = max(d.ledger.Cleaned, d.high)
+	return reaped
+}
+
+// values returns the record that a consumer who begins at `from` has for each key in the end.
+func (d *disk) values(from kafka.Offset) (values [keys]*produced) {
+	for _, s := range d.slots[from:] {
+		switch {
+		case s.isCompacted:
+		case s.isTombstone:
+			values[s.key] = nil
+		default:
+			values[s.key] = s.produced
+		}
+	}
+	return values
+}
+
+// batchAt returns the offsets of the batch that holds `at`. Compacted batches of one epoch are one filler.
+func (d *disk) batchAt(at kafka.Offset) (base, end kafka.Offset, isFiller bool) {
+	bounds := func(at kafka.Offset) (base, end kafka.Offset, isEmpty bool) {
+		base, isEmpty = d.slots[at].batch, true
+		for end = base; end < d.end() && (end <= at || d.slots[end].batch == base); end++ {
+			isEmpty = isEmpty && d.slots[end].isCompacted
+		}
+		return base, end, isEmpty
+	}
+	base, end, isFiller = bounds(at)
+	for isFiller && base > d.start && d.slots[base-1].epoch == d.slots[at].epoch {
+		earlier, _, isEmpty := bounds(base - 1)
+		if !isEmpty {
+			break
+		}
+		base = earlier
+	}
+	return base, end, isFiller
+}
+
+// response is a follower.Response with the records that its header stands for.
+type response struct {
+	follower.Response
+	slots []slot
+}
+
+// replica is a broker's part of the partition.
+type replica struct {
+	disk
+	backup *disk
+
+	// The process has these.
+	epoch       kafka.LeaderEpoch
+	rules       isr.Follower
+	forced      isr.Surrender
+	isElectable bool // Its own metadata says so, and may be old.
+	isFollowing bool
+	isOffline   bool
+	origin      follower.Origin
+	blind       isr.BlindSpot
+	reapCount   int32
+	inFlight    *response
+	divergences []response // These may arrive once more.
+
+	// The controller and the leader have these.
+	isInISR, isInELR bool
+	isCandidate      bool
+	reported         kafka.Offset
+
+	// Only the model knows these.
+	isAway  bool
+	isShort bool // It has lost committed records to a restore, and has not got them again.
+}
+
+func (x *replica) mayBeElected() bool { return x.isInISR || x.isInELR }
