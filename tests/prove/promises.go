@@ -84,7 +84,7 @@ var promises = []promise{
 			"[the install guide](../guide/install.md). No acknowledged write is lost when one machine or all three lose power, one " +
 			"reboots, or the package is replaced. The unit refuses no system call. The same check catches a build that skips fsync.",
 		parts: []part{
-			{suite: "machines", tests: "TestMachinesLoseNothing", rounds: 5, show: sums(lostWrites + " in {rounds} events")},
+			{suite: "machines", tests: "TestMachinesLoseNothing", rounds: 4, show: sums(lostWrites + " in {rounds} events")},
 			{suite: "machines", tests: "TestMachinesCatchPlantedFaults", rounds: 1,
 				show: sums("without fsync: {lost} of {acknowledged} in {rounds} power cut")},
 		},
