@@ -29,6 +29,7 @@
 //	run.go         the goroutines of its lookups
 //	ended*.go      whether the peer has finished sending
 //	sendfile_*.go  sending a file without copying it
+//	watched*.go    a connection that reports its waits
 //	pipe.go        a connection within the process
 //	mem.go         the network in memory, and its faults
 //	mem_dns.go     its DNS

@@ -15,15 +15,16 @@ const sendChunkMax = 1 << 20
 // CanSendFile reports whether SendFile can move a file's bytes to c without
 // copying them through this process.
 func CanSendFile(c net.Conn) bool {
-	_, ok := c.(*net.TCPConn)
-	return ok
+	tcp, _ := socketOf(c)
+	return tcp != nil
 }
 
 // SendFile writes the bytes [off, off+n) of f to c with sendfile(2), which reads
 // at an explicit offset, so that one descriptor serves many readers. progress,
 // when set, runs after each chunk with the bytes sent so far.
 func SendFile(c net.Conn, f *os.File, off, n int64, progress func(sent int64)) error {
-	raw, err := c.(*net.TCPConn).SyscallConn()
+	tcp, watcher := socketOf(c)
+	raw, err := tcp.SyscallConn()
 	if err != nil {
 		return err
 	}
@@ -32,10 +33,12 @@ func SendFile(c net.Conn, f *os.File, off, n int64, progress func(sent int64)) e
 	for off < end && err == nil {
 		var callErr error
 		err = raw.Write(func(fd uintptr) bool {
+			watcher.Resume()
 			var w int
 			w, callErr = unix.Sendfile(int(fd), in, &off, int(min(end-off, sendChunkMax)))
 			if callErr == unix.EAGAIN {
 				callErr = nil
+				watcher.Pause()
 				return false // wait until the socket takes more
 			}
 			if callErr == unix.EINTR {
@@ -61,8 +64,8 @@ func SendFile(c net.Conn, f *os.File, off, n int64, progress func(sent int64)) e
 // WriteMore writes p and tells the kernel that more follows at once, so that
 // header and payload leave in one segment.
 func WriteMore(c net.Conn, p []byte) error {
-	t, ok := c.(*net.TCPConn)
-	if !ok {
+	t, watcher := socketOf(c)
+	if t == nil {
 		_, err := c.Write(p)
 		return err
 	}
@@ -73,10 +76,12 @@ func WriteMore(c net.Conn, p []byte) error {
 	for len(p) > 0 && err == nil {
 		var callErr error
 		err = raw.Write(func(fd uintptr) bool {
+			watcher.Resume()
 			var w int
 			w, callErr = unix.SendmsgN(int(fd), p, nil, nil, unix.MSG_MORE|unix.MSG_NOSIGNAL)
 			if callErr == unix.EAGAIN {
 				callErr = nil
+				watcher.Pause()
 				return false
 			}
 			if callErr == unix.EINTR {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/replication/partition"
 )
 
@@ -44,7 +45,7 @@ func (r *Reply) placeEvicted(p partition.EvictedPart) {
 
 // sendEvicted passes the last bytes of a part to `last` and the others to `more`, and releases the part. It copies them
 // through a small buffer, because a blocked write of the cached bytes would keep the whole download in memory.
-func sendEvicted(p partition.EvictedPart, more, last func([]byte) error) error {
+func sendEvicted(p partition.EvictedPart, waits vnet.Watcher, more, last func([]byte) error) error {
 	defer p.Release()
 	buffer := evictedBuffers.Get().(*[evictedStep]byte)
 	defer evictedBuffers.Put(buffer)
@@ -53,7 +54,10 @@ func sendEvicted(p partition.EvictedPart, more, last func([]byte) error) error {
 		if left := p.Len() - from; left <= evictedStep {
 			piece, write = buffer[:left], last
 		}
-		if err := p.CopyTo(piece, from); err != nil {
+		waits.Pause()
+		err := p.CopyTo(piece, from)
+		waits.Resume()
+		if err != nil {
 			return err
 		}
 		if err := write(piece); err != nil {

@@ -52,7 +52,7 @@ func TestSharedListing_IsWhatTheCodecWrites(t *testing.T) {
 		reply.Seal()
 		var got []byte
 		add := func(b []byte) error { got = append(got, b...); return nil }
-		if err := reply.Each(add, nil, add); err != nil || !bytes.Equal(got, want.Bytes()) {
+		if err := reply.Each(nil, add, nil, add); err != nil || !bytes.Equal(got, want.Bytes()) {
 			t.Errorf("version %d: %d bytes, want %d: %v", version, len(got), len(want.Bytes()), err)
 		}
 		if x := reply.shared.on; len(x.bytes) > x.size {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/invariant"
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
@@ -171,8 +172,9 @@ func (r *Reply) SetReserved(bytes int, unreserve func()) { r.reserved, r.unreser
 func (r *Reply) Unreserved() int { return cap(r.buf) - r.reserved }
 
 // Each walks the reply in order: more for bytes that something follows, file for
-// verified ranges, last for the bytes at the end.
-func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
+// verified ranges, last for the bytes at the end. `waits` is paused while evicted records
+// are read, because that can wait for the object store.
+func (r *Reply) Each(waits vnet.Watcher, more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
 	if r.shared != nil {
 		return r.eachShared(more, last)
 	}
@@ -189,9 +191,9 @@ func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last fu
 		case f.evicted == nil:
 			err = f.part.sendVerified(file)
 		case i == len(r.files)-1 && from == len(r.buf):
-			err = sendEvicted(f.evicted, more, last)
+			err = sendEvicted(f.evicted, waits, more, last)
 		default:
-			err = sendEvicted(f.evicted, more, more)
+			err = sendEvicted(f.evicted, waits, more, more)
 		}
 		if err != nil {
 			return err

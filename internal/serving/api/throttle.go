@@ -16,6 +16,7 @@ import (
 func (a *API) quotasOf(r *Request) *quotasvc.ClientQuotas {
 	limits := a.o.Quorum.Image().Quotas()
 	if limits.Len() == 0 || isBroker(r.Conn) || r.Conn.NeedsLogin() || r.Conn.Principal == kafka.Operator {
+		r.Conn.Throttle.ForgetQuotas()
 		return nil
 	}
 	id := r.clientID()
@@ -32,7 +33,7 @@ func (a *API) noteThrottling(who quotasvc.Identity, k quota.Kind, limit quota.Li
 }
 
 // metered calls `begin` for a client that has quotas, and charges the client for the produced bytes and the
-// processing time.
+// processing time. Package server charges the time for reading the request and writing the response.
 func (a *API) metered(r *Request, s *quotasvc.ClientQuotas, begin func(*API, *Request) (*Reply, Pending)) (*Reply, Pending) {
 	if r.Header.Key == wire.KeyProduce {
 		s.Spend(quota.ProducedBytes, float64(len(r.body)))

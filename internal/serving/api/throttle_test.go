@@ -225,3 +225,21 @@ func TestQuota_Connections(t *testing.T) {
 		}
 	})
 }
+
+// A client with request_percentage is not charged for the time that it takes to send a request.
+func TestQuota_RequestTimeSparesASlowClient(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startLive(t)
+		defer l.stop()
+		c := l.dial()
+		defer c.c.Close()
+		c.createTopic("t", 1)
+		c.limit("client-id=test", "request_percentage", 1)
+		for range 3 {
+			<-time.After(5 * time.Second)
+			if p := ask[*kmsg.ProduceResponse](c, produceTo(9, -1, "t", one("x"))); p.ThrottleMillis != 0 {
+				t.Errorf("throttled for %d ms, want 0", p.ThrottleMillis)
+			}
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/quota"
 )
 
 // Client is the throttling state of one connection. The zero value is not throttled. It is safe for concurrent use.
@@ -18,6 +19,28 @@ type Client struct {
 type mute struct {
 	until time.Time
 	clock clock.Clock
+}
+
+// ForgetQuotas notes that no quota applies to the client any more.
+func (c *Client) ForgetQuotas() {
+	if c.quotas.Load() != nil {
+		c.quotas.Store(nil)
+	}
+}
+
+// LimitsTime reports whether the client's last request was subject to a request time quota.
+func (c *Client) LimitsTime() bool {
+	s := c.quotas.Load()
+	return s != nil && s.limitsTime
+}
+
+// AddTime charges time that was spent outside a request's handler to the request time quota of the client's last
+// request. As in Kafka, only the next request is throttled for it, because its response can tell the client.
+func (c *Client) AddTime(spent time.Duration) {
+	if s := c.quotas.Load(); s != nil && s.limitsTime {
+		x := s.of[quota.RequestTime]
+		x.account.Spend(percentSeconds(spent), x.Rate, s.meter.Clock.Now())
+	}
 }
 
 // ThrottledFor returns the remaining time during which no request may be read from the client. Any goroutine may

@@ -15,6 +15,8 @@ type ClientQuotas struct {
 	limits *quota.Limits
 	who    Identity
 	of     map[quota.Kind]allowance // Has entries only for the kinds that are limited.
+	// limitsTime is true if `of` has quota.RequestTime. Every read and write asks for it.
+	limitsTime bool
 }
 
 type allowance struct {
@@ -63,6 +65,9 @@ func (s *ClientQuotas) Share(k quota.Kind) (rate float64, limited bool) {
 	return x.account.Share(x.Rate, s.meter.Clock.Now()), true
 }
 
+// percentSeconds converts a duration to the unit of the request time quota.
+func percentSeconds(d time.Duration) float64 { return 100 * d.Seconds() }
+
 // Work measures the broker's processing time for one request, for the request time quota. It is not safe for
 // concurrent use.
 type Work struct {
@@ -76,7 +81,7 @@ func (s *ClientQuotas) Begin() *Work { return &Work{ClientQuotas: s, since: s.me
 // Count charges the client for the time since the last call of Begin, Count or Resume.
 func (w *Work) Count() {
 	now := w.meter.Clock.Now()
-	w.Spend(quota.RequestTime, 100*now.Sub(w.since).Seconds())
+	w.Spend(quota.RequestTime, percentSeconds(now.Sub(w.since)))
 	w.since = now
 }
 

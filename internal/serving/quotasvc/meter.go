@@ -70,6 +70,7 @@ func (m *Meter) QuotasFor(c *Client, limits *quota.Limits, who Identity) *Client
 				s.of[k] = allowance{m.Accounts.Account(k, limit.Shared, m.Clock.Now()), limit}
 			}
 		}
+		_, s.limitsTime = s.of[quota.RequestTime]
 		c.quotas.Store(s)
 	}
 	if len(s.of) == 0 {

@@ -45,6 +45,8 @@ type conn struct {
 	sequence   sequence
 	decrypter  decrypter
 
+	reading, writing ioTimer
+
 	// These fields describe the connection for Server.Connections.
 	identity          atomic.Pointer[identity]
 	bytesIn, bytesOut atomic.Int64
@@ -129,6 +131,8 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 		more: make(chan struct{}, 1), retire: make(chan struct{})}
 	c.alarm = s.o.Clock.AfterFunc(time.Hour, c.poke)
 	c.alarm.Stop() // until somebody sets it
+	c.reading.attach(c)
+	c.writing.attach(c)
 	c.decrypter.buffers = s.decryptBuffers
 	c.sequence.wake = make(chan struct{}, 1)
 	c.acceptedAt = s.ticks.Now()

@@ -63,6 +63,8 @@ func (d *decrypter) begin(c *conn, size int) {
 	d.done = make(chan struct{})
 	c.s.group.Go(func() {
 		defer close(d.done)
+		c.reading.start()
+		defer c.reading.stop()
 		d.decrypt(t, below)
 	})
 	// Yield, because a new goroutine is queued on its creator's CPU, and idle CPUs steal it only after a delay.
@@ -114,7 +116,10 @@ func (d *decrypter) read(c *conn, p []byte) (int, error) {
 	case d.err != nil:
 		return 0, d.err
 	}
-	return c.stream.Read(p)
+	c.reading.start()
+	n, err := c.reading.through(c.stream).Read(p)
+	c.reading.stop()
+	return n, err
 }
 
 func (d *decrypter) release() {

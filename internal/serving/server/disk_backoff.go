@@ -23,7 +23,9 @@ func (c *conn) withDiskBackoff(send func(api.FilePart) error) func(api.FilePart)
 	return func(p api.FilePart) error {
 		if now := c.s.o.Appended(); p.Waited > 0 && c.appended.Swap(now) != now {
 			pieces := time.Duration((p.Length + pauseBytes - 1) / pauseBytes)
+			c.writing.Pause()
 			c.s.o.Clock.Sleep(min(2*p.Waited, pieces*pauseMax))
+			c.writing.Resume()
 		}
 		return send(p)
 	}

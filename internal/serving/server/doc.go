@@ -73,6 +73,7 @@
 //	handshake_slots.go  which of them is next
 //	press.go    a client that is not read while much of what it sent waits
 //	throttle.go  clients that have used more than their quotas
+//	request_time.go  what reading and writing cost a client with request_percentage
 //	quiet*.go   whether more has come than was read
 //	frame.go    reading frames, memory admission, buffer pools
 //	graceful_close.go  the end of a connection

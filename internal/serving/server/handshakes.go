@@ -93,7 +93,7 @@ func (h *handshake) Read(p []byte) (int, error) {
 		return 0, errWouldBlock
 	}
 	if h.over {
-		return h.Conn.Read(p)
+		return h.c.reading.through(h.Conn).Read(p)
 	}
 	if len(h.first) > 0 {
 		n := copy(p, h.first)
@@ -117,7 +117,7 @@ func (h *handshake) Read(p []byte) (int, error) {
 // Write implements net.Conn.
 func (h *handshake) Write(p []byte) (int, error) {
 	h.answered = true
-	return h.Conn.Write(p)
+	return h.c.writing.through(h.Conn).Write(p)
 }
 
 // acquireSlot waits until this handshake may use the CPU. It returns false if the connection closes first.

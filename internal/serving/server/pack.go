@@ -24,7 +24,7 @@ func (c *conn) pack(write func(*packer) error) error {
 	}
 	buf := buffers.Get().(*[]byte)
 	defer buffers.Put(buf)
-	p := packer{to: c.stream, buf: *buf, sent: c.progress}
+	p := packer{to: c.out(), buf: *buf, sent: c.progress}
 	if err := write(&p); err != nil {
 		return err
 	}

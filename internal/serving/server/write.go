@@ -45,6 +45,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 	alive, reset, last := true, false, false
 	var plain net.Buffers
 	sent := int64(0)
+	c.writing.start()
 	for _, r := range replies {
 		if !alive || last {
 			continue
@@ -65,6 +66,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 		plain = nil
 	}
 	alive = alive && c.writePlain(plain) == nil
+	c.writing.stop()
 	c.s.stats.BytesOut.Add(sent)
 	c.bytesOut.Add(sent)
 	for _, r := range replies {
@@ -104,13 +106,16 @@ func (c *conn) writeRecords(r *api.Reply) bool {
 	return err == nil
 }
 
+// out returns the stream to which replies are written.
+func (c *conn) out() net.Conn { return c.writing.through(c.stream) }
+
 func (c *conn) writePlain(b net.Buffers) (err error) {
 	_, encrypted := c.stream.(*tls.Conn)
 	switch {
 	case len(b) == 0:
 	case len(b) == 1:
-		_, err = c.stream.Write(b[0])
-	case encrypted:
+		_, err = c.out().Write(b[0])
+	case encrypted, c.writing.isOn.Load(): // Neither TLS nor a vnet.Watched can write several buffers at once.
 		err = c.pack(func(p *packer) error {
 			for _, one := range b {
 				if err := p.write(one); err != nil {
@@ -129,12 +134,13 @@ func (c *conn) writePlain(b net.Buffers) (err error) {
 // between sendfile and a bounded copy, which an encrypted stream needs.
 func (c *conn) writeParts(r *api.Reply) error {
 	if !vnet.CanSendFile(c.stream) {
-		return c.pack(func(p *packer) error { return r.Each(p.write, c.withDiskBackoff(p.writeFile), p.write) })
+		return c.pack(func(p *packer) error { return r.Each(&c.writing, p.write, c.withDiskBackoff(p.writeFile), p.write) })
 	}
 	return r.Each(
-		func(b []byte) error { c.progress(0); return vnet.WriteMore(c.stream, b) },
+		&c.writing,
+		func(b []byte) error { c.progress(0); return vnet.WriteMore(c.out(), b) },
 		c.withDiskBackoff(c.writeFile),
-		func(b []byte) error { _, err := c.stream.Write(b); return err },
+		func(b []byte) error { _, err := c.out().Write(b); return err },
 	)
 }
 
@@ -153,7 +159,7 @@ func (c *conn) writeFile(p api.FilePart) error {
 		if err := p.Source.Confirm(off, step); err != nil {
 			return err
 		}
-		if err := vnet.SendFile(c.stream, f, off, step, c.progress); err != nil {
+		if err := vnet.SendFile(c.out(), f, off, step, c.progress); err != nil {
 			return err
 		}
 	}
