@@ -132,6 +132,37 @@ func TestSchema_OnlyErasingMakesCheckFail(t *testing.T) {
 	hf(t, "", "loss", "list", "-b", addr).want(t, 0, "leaked")
 }
 
+func TestSchema_ErasingASubjectKeepsWhatOthersNeed(t *testing.T) {
+	t.Parallel()
+	addr := broker(t)
+	schema := schemaAt(t, addr)
+	schema("", "compatibility --set none").want(t, 0)
+	shared := registeredID(t, addr, "a/b", `"int"`)
+	registeredID(t, addr, "other", `"int"`)
+	referenced := registeredID(t, addr, "a/b", `{"type":"fixed","name":"F","size":1}`)
+	registeredID(t, addr, "other --reference F=a/b:latest", `{"type":"array","items":"F"}`)
+	inner := registeredID(t, addr, "a/b", orderSchema(""))
+	outer := registeredID(t, addr, "a/b --reference Order=a/b:latest", `{"type":"array","items":"Order"}`)
+	const erase = "erase --subject a/b --reason loop"
+	schema("", "erase --subject a/b --dry-run").want(t, 0, fmt.Sprint(inner), "a version has it", "0 of 4", "schema delete a/b --permanent")
+	schema("", erase+" --yes").want(t, 1, "can be erased")
+	schema("", "delete other --permanent --yes").want(t, 0)
+	schema("", "delete a/b --permanent --yes").want(t, 0)
+	schema("", "erase --subject a/b --dry-run").want(t, 0, fmt.Sprint(outer), "another subject", "refers to it", "2 of 4", "unreadable")
+	schema("", erase).want(t, 2, "unreadable", "--yes")
+	schema("", fmt.Sprint("get --id ", inner)).want(t, 0)
+	schema("", erase+" --yes").want(t, 0, "erased 2 schemas of subject a/b")
+	for id, status := range map[uint32]int{shared: 0, referenced: 0, inner: 1, outer: 1} {
+		schema("", fmt.Sprint("get --id ", id)).want(t, status)
+	}
+	hf(t, "", "loss", "list", "-b", addr).want(t, 0, "with 1 more: loop")
+	schema("", "erase --subject unknown --dry-run").want(t, 1, "not found")
+	for _, line := range []string{"erase --dry-run", "erase a/b --dry-run", "erase 1 --subject a/b --dry-run", "erase --subject= --dry-run",
+		"erase --subject a/b --yes"} {
+		schema("", line).want(t, 2)
+	}
+}
+
 func TestSchema_ConsumeDecodesWithoutBeingTold(t *testing.T) {
 	t.Parallel()
 	addr := broker(t)

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/schemastoresvc"
+	"holdfast/internal/protocol/schema"
 	"holdfast/internal/serving/schemaapi"
 	"holdfast/internal/serving/server"
 )
@@ -37,7 +38,7 @@ func (n *Node) buildSchemas(background context.Context) {
 		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
 		Faults: n.plant.coord().Faults})
 	n.schemas.service = schemaapi.New(background, schemaapi.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send,
-		Authorizer: schemaAuth{n}, Audit: n.auditLog(), Clock: n.o.Env.Clock})
+		Authorizer: schemaAuth{n}, Quotas: schemaQuotas{n}, Audit: n.auditLog(), Clock: n.o.Env.Clock})
 }
 
 func (n *Node) listenSchemas(background context.Context) (err error) {
@@ -86,4 +87,15 @@ func (r *schemaRegistry) close(ctx context.Context) {
 	if r.registrar != nil {
 		r.registrar.Close()
 	}
+}
+
+// schemaQuotas applies the quotas of the Kafka API to the schema registry.
+type schemaQuotas struct{ n *Node }
+
+// LimitsTime implements schemaapi.Quotas.
+func (q schemaQuotas) LimitsTime(by schema.Caller) bool { return q.n.api.SchemaLimitsTime(by) }
+
+// Admit implements schemaapi.Quotas.
+func (q schemaQuotas) Admit(by schema.Caller, bytes int64, spent time.Duration) time.Duration {
+	return q.n.api.AdmitSchema(by, bytes, spent)
 }

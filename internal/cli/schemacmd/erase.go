@@ -18,8 +18,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-const eraseLong = `Use this when a schema holds a secret, for example. "holdfast schema check TOPIC" counts the
-affected records beforehand. The id never gets another meaning.
+const eraseLong = `Use this when a schema holds a secret, or the registry is full. "holdfast schema check TOPIC" counts
+the affected records beforehand. The id never gets another meaning.
 
 First delete its versions with --permanent, and erase the schemas that refer to it. This needs the
 Alter permission on the cluster, and "holdfast loss list" keeps the reason.`
@@ -32,22 +32,46 @@ type erasure struct {
 }
 
 func (a *app) eraseCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "erase ID", Short: "Remove the schema of an id, which makes its records unreadable", Long: eraseLong,
-		Args: command.ArgRange(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast schema erase 482911370 --reason 'a password in a doc string'"}
+	cmd := &cobra.Command{Use: "erase [ID]", Short: "Remove schemas, which makes their records unreadable", Long: eraseLong,
+		Args: command.ArgRange(0, 1), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast schema erase 482911370 --reason 'a password in a doc string'\n" +
+			"  holdfast schema erase --subject orders-value --dry-run"}
 	var e erasure
+	subject := cmd.Flags().String("subject", "", "instead of an id: list the ids that this subject has had, and erase the unused ones")
 	cmd.Flags().StringVar(&e.Reason, "reason", "", "who decided this, and why; it is stored in the loss ledger")
-	cmd.Flags().BoolVar(&e.IsDry, "dry-run", false, "look whether a subject still has the id, and change nothing")
+	cmd.Flags().BoolVar(&e.IsDry, "dry-run", false, "show what can be erased, and change nothing")
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
 	return a.withFlags(cmd, func(args []string) (err error) {
-		if e.ID, err = strconv.ParseInt(args[0], 10, 32); err != nil || e.ID <= 0 {
-			return failure.Usagef("%q: expected the id of a schema, which is a number", args[0])
+		ofSubject := cmd.Flags().Changed("subject")
+		switch {
+		case ofSubject == (len(args) == 1):
+			return failure.Usagef("expected either the id of a schema or --subject SUBJECT")
+		case ofSubject:
+			_, err = subjectOf([]string{*subject})
+		default:
+			e.ID, err = parseErasedID(args[0])
+		}
+		if err != nil {
+			return err
 		}
 		if strings.TrimSpace(e.Reason) == "" && !e.IsDry {
 			return failure.Usagef("--reason TEXT is needed, which is stored with the decision")
 		}
-		return a.withCluster(cmd, func(ctx context.Context) error { return a.erase(ctx, e, *yes) })
+		return a.withCluster(cmd, func(ctx context.Context) error {
+			if ofSubject {
+				return a.eraseSubject(ctx, subjectErasure{Subject: *subject, Reason: e.Reason, IsDry: e.IsDry}, *yes)
+			}
+			return a.erase(ctx, e, *yes)
+		})
 	})
+}
+
+func parseErasedID(text string) (int64, error) {
+	id, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || id <= 0 {
+		return 0, failure.Usagef("%q: expected the id of a schema, which is a number; a subject needs --subject", text)
+	}
+	return id, nil
 }
 
 func (a *app) erase(ctx context.Context, e erasure, yes bool) error {

@@ -80,5 +80,5 @@ var (
 		Remedy:  "If that lasts, read the log."})
 	SchemaMemory = clients.declare(Kind{Code: "schema-memory", Severity: Warning, Check: "schemas",
 		Meaning: "The schema registry is nearly full.",
-		Remedy:  "Permanently delete unused schemas, or give the container more memory."})
+		Remedy:  "Give the container more memory, or use [`schema erase`](schemas.md#deleting), which makes records unreadable."})
 )

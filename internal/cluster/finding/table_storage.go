@@ -29,6 +29,9 @@ var (
 		Check: "disk space", Cause: "disk-full", Alert: "HoldfastDiskFull",
 		Meaning: "The broker takes no writes.",
 		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
+	DiskNearlyFull = disks.declare(Kind{Code: "disk-nearly-full", Severity: Warning, Lines: []string{"the disk of broker ... is ... full"},
+		Meaning: "The disk is 90 % full, and its topics take more than is free.",
+		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
 	FilesDeleted = disks.declare(Kind{Code: "files-deleted", Severity: Warning, Check: "deleted files",
 		Meaning: "In the last day, the broker has written [deleted files](../guide/disks.md#deleted-files) again.",
 		Remedy:  "Keep clean-up jobs out of the data directory."})

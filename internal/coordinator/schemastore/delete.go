@@ -2,7 +2,6 @@ package schemastore
 
 import (
 	"holdfast/internal/coordinator/effect"
-	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -97,10 +96,8 @@ func (c *Change) Erase(id schema.ID) error {
 	for subject, v := range c.VersionsWithID(id, WithDeleted) {
 		return schema.Errorf(schema.NotPermitted, "id %d is version %d of subject %q: delete that permanently first", id, v.Number, subject)
 	}
-	for p, v := range ordered.All(c.pins) {
-		if v.ID == id {
-			return schema.Errorf(schema.Referenced, "id %d refers to id %d: erase that first", p.by, id)
-		}
+	for _, by := range c.Importers(id) {
+		return schema.Errorf(schema.Referenced, "id %d refers to id %d: erase that first", by, id)
 	}
 	c.write(schemaRecord(schema.Schema{ID: id, GUID: x.GUID, Sum: x.Sum, IsDisputed: x.IsDisputed, IsErased: true}))
 	return c.CheckWritable(schema.Global)

@@ -16,7 +16,9 @@ type Change struct {
 	// IsFollowed reports whether a mirror link is still copying a subject that the link imported.
 	IsFollowed func(link, subject string) bool
 	// IsDry makes the change a dry run: Machine.Do applies all checks but writes nothing.
-	IsDry   bool
+	IsDry bool
+	// Admit, if set, can refuse a change that has passed all other checks. It is told how much memory the change adds.
+	Admit   func(bytes int64) error
 	records []effect.Record
 }
 
@@ -98,6 +100,9 @@ func (m *Machine) Do(call effect.CallID, limits Limits, decide func(*Change) err
 	if err == nil && !c.IsEmpty() {
 		err = m.checkRoom(c, limits)
 	}
+	if err == nil && !c.IsEmpty() && c.Admit != nil {
+		err = c.Admit(max(0, c.bytes-m.head.bytes))
+	}
 	if err == nil && !c.IsEmpty() && !c.IsDry {
 		m.head = Snapshot{State: new(c.State), Seq: m.head.Seq + 1}
 		e.Seq, e.Records = m.head.Seq, c.records
@@ -115,8 +120,9 @@ func (m *Machine) checkRoom(c *Change, limits Limits) error {
 	}
 	switch {
 	case c.bytes > max(limits.Bytes, m.head.bytes):
-		return schema.Errorf(schema.NotPermitted, "the registry is full: all schemas together may take %d MiB. Delete what no record "+
-			"uses, and then run `holdfast schema erase`", limits.Bytes>>20)
+		return schema.Errorf(schema.NotPermitted, "the registry is full: all schemas together may take %d MiB. Deleting frees almost "+
+			"nothing: `holdfast cluster health` names the largest subjects, and `holdfast schema erase` frees their schemas, "+
+			"whose records become unreadable", limits.Bytes>>20)
 	case batch > limits.BatchBytes:
 		return schema.Errorf(schema.TooLarge, "the change has %d bytes, but max.message.bytes and segment.bytes of %s allow %d",
 			batch, kafka.SchemasTopic, limits.BatchBytes)

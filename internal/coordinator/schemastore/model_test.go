@@ -136,6 +136,26 @@ func (s *site) check() error {
 			return fmt.Errorf("%v lacks its schema", at)
 		}
 	}
+	return s.checkStoredIDs()
+}
+
+// checkStoredIDs verifies that the ids that StoredIDs does not keep can be erased in its order.
+func (s *site) checkStoredIDs() error {
+	for _, size := range s.head.SubjectSizes() {
+		trial := &Change{State: *s.head.State, IsFollowed: func(_, _ string) bool { return false }}
+		for _, x := range s.head.StoredIDs(size.Subject) {
+			size.Bytes -= x.Bytes
+			if x.Kept != "" || trial.CheckWritable(schema.Global) != nil {
+				continue
+			}
+			if err := trial.Erase(x.ID); err != nil {
+				return fmt.Errorf("id %d of %s is listed as erasable: %w", x.ID, size.Subject, err)
+			}
+		}
+		if size.Bytes != 0 {
+			return fmt.Errorf("the size of %s differs from that of its ids by %d", size.Subject, size.Bytes)
+		}
+	}
 	return nil
 }
 

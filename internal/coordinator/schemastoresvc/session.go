@@ -3,6 +3,7 @@ package schemastoresvc
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -136,35 +137,53 @@ func (r *Registrar) createTopic(ctx context.Context) error {
 	return r.notLeading()
 }
 
-// Erase removes the schema with the given id. The erasure is first recorded in the loss ledger, and only as a
-// request, because the write to __schemas can still fail.
-func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, reason string) error {
-	if err := s.checkErasure(ctx, id); err != nil {
+// Erase removes the schemas with the given ids, all or none. The erasure is first recorded in the loss ledger, and only
+// as a request, because the write to __schemas can still fail. All ids share one entry, so that they do not push other
+// entries out of the ledger.
+func (s *Session) Erase(ctx context.Context, ids []schema.ID, by kafka.Principal, reason string) error {
+	if err := s.checkErasure(ctx, ids); err != nil {
 		return err
 	}
-	note := controller.NoteErasure{ID: int32(id), Reason: "erasure requested: " + reason, By: by}
-	if _, err := s.r.o.Submit(ctx, note); err != nil {
-		return schema.Errorf(schema.Unavailable, "id %d was not erased, because the loss ledger has not confirmed the request: %v", id, err)
+	what := fmt.Sprint("id ", ids[0])
+	note := controller.NoteErasure{ID: int32(ids[0]), Reason: "erasure requested: " + reason, By: by}
+	if others := len(ids) - 1; others > 0 {
+		what += fmt.Sprintf(" (with %d more)", others)
+		note.Reason = fmt.Sprintf("erasure requested, with %d more: %s", others, reason)
 	}
-	err := s.Change(ctx, func(c *schemastore.Change) error { return c.Erase(id) })
+	if _, err := s.r.o.Submit(ctx, note); err != nil {
+		return schema.Errorf(schema.Unavailable, "%s was not erased, because the loss ledger has not confirmed the request: %v", what, err)
+	}
+	err := s.Change(ctx, func(c *schemastore.Change) error {
+		// A concurrent request may have erased some of the schemas since the check.
+		return eraseAll(c, slices.DeleteFunc(slices.Clone(ids), func(id schema.ID) bool { return c.Schema(id) == nil }))
+	})
 	switch code := schema.CodeOf(err); code {
-	case 0, schema.NoSchema: // NoSchema means that a concurrent request has just erased the schema
+	case 0:
 		return nil
 	case schema.OutcomeUnknown:
-		return schema.Errorf(code, "the loss ledger has the request, but id %d may not be erased: %v. Erase it again", id, err)
+		return schema.Errorf(code, "the loss ledger has the request, but %s may not be erased: %v. Erase it again", what, err)
 	default:
-		return schema.Errorf(code, "the loss ledger has the request, but id %d was not erased: %v", id, err)
+		return schema.Errorf(code, "the loss ledger has the request, but %s was not erased: %v", what, err)
 	}
 }
 
-// checkErasure runs every check that could reject the erasure of `id`, without writing anything.
-func (s *Session) checkErasure(ctx context.Context, id schema.ID) error {
+func eraseAll(c *schemastore.Change, ids []schema.ID) error {
+	for _, id := range ids {
+		if err := c.Erase(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkErasure runs every check that could reject the erasure of `ids`, without writing anything.
+func (s *Session) checkErasure(ctx context.Context, ids []schema.ID) error {
 	if err := s.Confirm(ctx); err != nil {
 		return err
 	}
 	err := s.Change(ctx, func(c *schemastore.Change) error {
 		c.IsDry = true
-		return c.Erase(id)
+		return eraseAll(c, ids)
 	})
 	if schema.CodeOf(err) == schema.OutcomeUnknown || err == nil && s.shard.Partition().Admits() != kafka.ErrNone {
 		return schema.Errorf(schema.Unavailable, "%s takes no writes now", kafka.SchemasTopic)

@@ -96,6 +96,8 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	ofArchive, archiveMayPass := backupReasons(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.IsHealthy()
 	v.Findings = slices.Concat(v.Findings, ofLinks, ofArchive)
+	nameLargestSubjects(ctx, a, v.Findings)
+	v.Findings = append(v.Findings, nearlyFullDisks(ctx, a, adm, s.Brokers, m.Topics)...)
 	if s.HasDropEvidence() {
 		v.Findings = append(v.Findings, producerWarnings(ops.ProducersWithTimeout(ctx, a, drop.Filter{}))...)
 	}

@@ -43,8 +43,8 @@ const (
 	ExportRoute = "/holdfast/export"
 	// MergeRoute accepts a Merge in a POST, and responds with a MergeResult.
 	MergeRoute = "/holdfast/merge"
-	// EraseRoute, followed by a schema id, accepts a DELETE that erases the schema. The query parameter `reason` is
-	// recorded in the loss ledger, the cluster's list of destructive changes.
+	// EraseRoute, followed by schema ids with commas between them, accepts a DELETE that erases the schemas. The query
+	// parameter `reason` is recorded in the loss ledger, the cluster's list of destructive changes.
 	EraseRoute = "/holdfast/ids/"
 )
 

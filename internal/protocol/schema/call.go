@@ -1,6 +1,10 @@
 package schema
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
 
 // BodyBytesMax is the maximum size of a request body. A schema of BytesMax bytes fits regardless of how it is
 // escaped in JSON.
@@ -46,4 +50,6 @@ type Answer struct {
 	Subject string `json:"subject,omitzero"`
 	// Code is the error code from the body, if the body is an Error.
 	Code Code `json:"code,omitzero"`
+	// RetryAfter is set with the code Throttled. It is how long the caller's quota refuses new versions.
+	RetryAfter time.Duration `json:"retry_after_ns,omitzero"`
 }

@@ -36,6 +36,7 @@ const (
 	InvalidSubject    Code = 42208
 	TooLarge          Code = 42209
 	InvalidRuleSet    Code = 42210
+	Throttled         Code = 42901
 	InternalError     Code = 50001
 	Unavailable       Code = 50301 // Unavailable means that the request failed and changed nothing.
 	OutcomeUnknown    Code = 50302 // OutcomeUnknown means that the change may or may not have been applied.

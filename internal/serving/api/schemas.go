@@ -1,13 +1,14 @@
 package api
 
 // This file handles schema registry calls that arrive as DescribeCluster requests with the tagged field Schemas,
-// and authorizes all schema registry callers (decisions/0063).
+// and applies ACLs and quotas to all schema registry callers (decisions/0063).
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -16,6 +17,8 @@ import (
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/login"
+	"holdfast/internal/security/quota"
+	"holdfast/internal/serving/quotasvc"
 	"holdfast/internal/serving/schemaapi"
 )
 
@@ -120,6 +123,31 @@ func (a *API) SchemaDescribeRight(by schema.Caller, subject string) schemaapi.Ri
 		return schemaapi.NotAllowed
 	}
 	return schemaapi.Denied
+}
+
+// SchemaLimitsTime reports whether request_percentage applies to the caller. It backs schemaapi.Quotas.LimitsTime.
+func (a *API) SchemaLimitsTime(by schema.Caller) bool {
+	limits := a.schemaQuotas(by)
+	return limits != nil && quotasvc.LimitsTime(limits, quotasvc.Identity{User: by.Principal})
+}
+
+// AdmitSchema charges a new version to the caller's quotas, or returns how long the caller has to wait. It backs
+// schemaapi.Quotas.Admit. The registry's clients have no client id.
+func (a *API) AdmitSchema(by schema.Caller, bytes int64, spent time.Duration) (wait time.Duration) {
+	limits := a.schemaQuotas(by)
+	if limits == nil {
+		return 0
+	}
+	return a.meter.AdmitSchema(limits, quotasvc.Identity{User: by.Principal, Host: connOf(by).Host()}, bytes, spent)
+}
+
+// schemaQuotas returns the cluster's quotas, or nil if there are none or the caller is exempt.
+func (a *API) schemaQuotas(by schema.Caller) *quota.Limits {
+	limits := a.o.Quorum.Image().Quotas()
+	if limits.Len() == 0 || by.IsBroker || by.Principal == kafka.Operator {
+		return nil
+	}
+	return limits
 }
 
 // authorizeSubject is like authorize, but decides a permission on a topic by the ACLs of the subject and of its topic

@@ -22,14 +22,16 @@ import (
 // ThrottleTimes holds the total nanoseconds for which clients were throttled, indexed by quota kind.
 type ThrottleTimes [quota.KindsMax]atomic.Int64
 
-// Meter charges the clients of one broker against their quotas. All fields are required. It is safe for concurrent
-// use.
+// Meter charges the clients of one broker against their quotas. All exported fields are required. It is safe for
+// concurrent use.
 type Meter struct {
 	Accounts      *usage.Tracker
 	Clock         clock.Clock
 	ThrottleTimes *ThrottleTimes
 	// OnThrottle is called whenever a quota delays a client or rejects a connection. It must not block.
 	OnThrottle func(who Identity, k quota.Kind, limit quota.Limit, delay time.Duration)
+
+	registrants registrants
 }
 
 // Identity says who a client is. Only Host is set for a connection that has not sent a request yet.

@@ -10,6 +10,7 @@
 //     retried.
 //  3. Only a few schemas are parsed at a time, and never under a lock. All requests together hold a bounded number
 //     of bytes.
+//  4. Only a request that would store a new version waits for a quota, and never on a connection between brokers.
 //
 // # File map
 //
@@ -27,6 +28,8 @@
 //	draft.go        the schema in a request body
 //	lookup.go       finding a subject's version by its schema
 //	register.go     registration and /compatibility
+//	throttle.go     the quotas of a user who registers a new version
+//	usage.go        the memory that subjects and their ids take
 //	advice.go       the warnings of /compatibility
 //	settings.go     /config and /mode
 //	transfer.go     export and merge

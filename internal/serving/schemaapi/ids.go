@@ -107,9 +107,12 @@ func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, subject string, 
 	return r.Schema(id), subject, nil
 }
 
-// id returns the schema id in the URL path. It returns 0, which no schema has, if the path has no valid number.
-func (r *request) id() schema.ID {
-	n, err := strconv.ParseInt(r.args[0], 10, 32)
+// id returns the schema id in the URL path.
+func (r *request) id() schema.ID { return parseID(r.args[0]) }
+
+// parseID returns 0, which no schema has, if the text is no valid number.
+func parseID(digits string) schema.ID {
+	n, err := strconv.ParseInt(digits, 10, 32)
 	if err != nil {
 		return 0
 	}
@@ -198,7 +201,14 @@ func erase(ctx context.Context, r *request) (any, error) {
 	if err := r.require(AlterCluster, ""); err != nil {
 		return nil, err
 	}
-	err := r.Erase(ctx, r.id(), r.By.Principal, r.query.Get("reason"))
+	if strings.Count(r.args[0], ",") >= schema.EraseIDsMax {
+		return nil, schema.Errorf(schema.TooLarge, "one request erases at most %d ids", schema.EraseIDsMax)
+	}
+	var ids []schema.ID
+	for digits := range strings.SplitSeq(r.args[0], ",") {
+		ids = append(ids, parseID(digits))
+	}
+	err := r.Erase(ctx, ids, r.By.Principal, r.query.Get("reason"))
 	r.audit(audit.Change{Action: "erase", Name: r.args[0], Detail: r.query.Get("reason")}, err)
-	return r.id(), err
+	return ids[0], err
 }

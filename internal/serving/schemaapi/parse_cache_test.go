@@ -27,7 +27,8 @@ func withLargeImport(tb testing.TB) (s *Service, about func(subject string) *req
 	bodies := map[string]schemaBody{"rules": {Type: schema.Protobuf, Text: rules.String()}, "event": {Type: schema.Protobuf,
 		Text:       `syntax = "proto3"; import "rules.proto"; message Event { int32 a = 1 [(rules.rule).id = "a"]; }`,
 		References: []schema.Reference{{Name: "rules.proto", Subject: "rules", Version: 1}}}}
-	s, m, encoded := New(tb.Context(), Options{Authorizer: onlyRight(Describe)}), schemastore.New(), map[string][]byte{}
+	s = New(tb.Context(), Options{Authorizer: onlyRight(Describe), Quotas: timeQuota(false)})
+	m, encoded := schemastore.New(), map[string][]byte{}
 	now := schemastore.Snapshot{State: schemastore.Empty()}
 	about = func(subject string) *request {
 		return &request{s: s, Call: schema.Call{Body: encoded[subject]}, Session: &schemastoresvc.Session{Snapshot: now},

@@ -18,6 +18,7 @@ func register(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx = r.timeWork(ctx)
 	// Serializers also register the existing shared types that they import.
 	v, isImport, err := r.findImport(ctx, subject, toRegister)
 	if err == nil && !isImport && !r.mayDescribe(subject) {
@@ -73,6 +74,9 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 		return v, err
 	}
 	err = r.change(ctx, "register", subject, func(c *schemastore.Change) (_ string, err error) {
+		if !isVersion {
+			c.Admit = r.chargeQuotas
+		}
 		v, err = c.Register(asked)
 		return fmt.Sprintf("version %d, id %d", v.Number, v.ID), err
 	})

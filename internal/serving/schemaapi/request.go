@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -37,6 +38,8 @@ type request struct {
 	confirmsDenial bool
 	rights         map[string]Right   // rights holds the results of describeRight.
 	readIDs        map[schema.ID]bool // readIDs holds the results of readsID.
+	work           workTimer
+	retryAfter     time.Duration // retryAfter becomes schema.Answer.RetryAfter.
 }
 
 func (s *Service) has(by schema.Caller, perm Permission, subject string) bool {
@@ -178,6 +181,9 @@ func withSlot(ctx context.Context, slots *semaphore.Weighted, work func() error)
 			leaderWait)
 	}
 	defer slots.Release(1)
+	if timer, isTimed := ctx.Value(workTimerKey{}).(*workTimer); isTimed {
+		defer timer.addSince(timer.clock.Now())
+	}
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = schema.Errorf(schema.InternalError, "the schema cannot be handled, which is a fault of the broker: %v", cause)

@@ -58,6 +58,8 @@ var routes = []route{
 	{http.MethodGet, schema.ExportRoute[1:], export},
 	{http.MethodGet, schemacopy.FitsRoute[1:], anyIDFits},
 	{http.MethodGet, schemacopy.FitsRoute[1:] + "/*", idFits},
+	{http.MethodGet, schema.SizesRoute[1:], subjectSizes},
+	{http.MethodGet, schema.StoredIDsRoute[1:] + "*", storedIDs},
 	{http.MethodPost, schema.MergeRoute[1:], merge},
 	{http.MethodDelete, schema.EraseRoute[1:] + "*", erase},
 }
@@ -130,7 +132,11 @@ func (s *Service) serveAsLeader(ctx context.Context, call schema.Call) schema.An
 		}
 	}
 	if err != nil {
-		return refusal(err)
+		a := refusal(err)
+		if a.Code == schema.Throttled {
+			a.RetryAfter = r.retryAfter
+		}
+		return a
 	}
 	return answerWith(value, r.grantingSubject)
 }

@@ -89,6 +89,9 @@ func (d *httpHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.Code == schema.NoLogin {
 		h.Set("WWW-Authenticate", `Basic realm="holdfast", charset="UTF-8"`)
 	}
+	if a.RetryAfter > 0 {
+		h.Set("Retry-After", strconv.Itoa(wholeSeconds(a.RetryAfter)))
+	}
 	w.WriteHeader(a.Status)
 	_, _ = w.Write(a.Body) // A write error only means that the client has disconnected.
 }

@@ -75,6 +75,7 @@ type Options struct {
 	Registrar  *schemastoresvc.Registrar
 	Send       peer.Send
 	Authorizer Authorizer
+	Quotas     Quotas
 	Audit      audit.Log
 	Clock      clock.Clock
 }
@@ -88,6 +89,8 @@ type Service struct {
 	cache  cache
 	held   *semaphore.Weighted
 	parsed parseCache
+	// throttled limits the memory of the registrations that wait for a quota.
+	throttled *semaphore.Weighted
 	// cpuSlots limits parsing and comparing. decodeSlots limits the decoding of request bodies separately, so that a
 	// request for a cached schema does not wait behind a long parse.
 	cpuSlots, decodeSlots *semaphore.Weighted
@@ -97,7 +100,7 @@ type Service struct {
 func New(ctx context.Context, o Options) *Service {
 	turns := min(cpuSlotsMax, max(1, runtime.GOMAXPROCS(0)/2))
 	s := &Service{o: o, held: semaphore.NewWeighted(heldBytesMax), cpuSlots: semaphore.NewWeighted(int64(turns)),
-		decodeSlots: semaphore.NewWeighted(cpuSlotsMax)}
+		decodeSlots: semaphore.NewWeighted(cpuSlotsMax), throttled: semaphore.NewWeighted(throttledBytesMax)}
 	s.IDs = schemaids.New(ctx, schemacopy.Registry(s.AsBroker).Fits, o.Clock)
 	return s
 }
@@ -114,7 +117,7 @@ func (s *Service) Answer(ctx context.Context, call schema.Call) schema.Answer {
 	if _, _, err := findRoute(call); err != nil {
 		return refusal(err)
 	}
-	return s.admit(ctx, call, s.sendWithRetry)
+	return s.sendWithinQuota(ctx, call)
 }
 
 // AsBroker handles a call from the broker itself, which has all permissions. It can be used as a
@@ -130,8 +133,12 @@ func (s *Service) AnswerHere(ctx context.Context, call schema.Call) schema.Answe
 	return s.admit(ctx, call, s.serveAsLeader)
 }
 
+func heldBytesOf(call schema.Call) int64 {
+	return int64(requestBytes + len(call.Target) + len(call.Body))
+}
+
 func (s *Service) admit(ctx context.Context, call schema.Call, answer func(context.Context, schema.Call) schema.Answer) schema.Answer {
-	size := int64(requestBytes + len(call.Target) + len(call.Body))
+	size := heldBytesOf(call)
 	if !s.held.TryAcquire(size) {
 		return refusal(errBusy)
 	}
