@@ -11,7 +11,7 @@ import (
 type ListOffsetsRequest struct {
 	Topics         []ListOffsetsRequestTopic
 	ReplicaID      int32 // default -1
-	TimeoutMillis  int32 // since version 10, default 30000
+	TimeoutMillis  int32 // since version 10, default 15000
 	IsolationLevel int8  // since version 2
 }
 
@@ -23,7 +23,7 @@ func NewListOffsetsRequest() (v ListOffsetsRequest) {
 
 // Default sets every field to its default.
 func (v *ListOffsetsRequest) Default() {
-	*v = ListOffsetsRequest{ReplicaID: -1, TimeoutMillis: 30000}
+	*v = ListOffsetsRequest{ReplicaID: -1, TimeoutMillis: 15000}
 }
 
 // Key returns KeyListOffsets.

@@ -84,7 +84,7 @@ type UpdateFeaturesRequestFeatureUpdate struct {
 	Feature         string
 	MaxVersionLevel int16
 	AllowDowngrade  bool // versions 0 to 0
-	UpgradeType     int8 // since version 1
+	UpgradeType     int8 // since version 1, default 1
 }
 
 // NewUpdateFeaturesRequestFeatureUpdate returns the defaults.
@@ -95,10 +95,11 @@ func NewUpdateFeaturesRequestFeatureUpdate() (v UpdateFeaturesRequestFeatureUpda
 
 // Default sets every field to its default.
 func (v *UpdateFeaturesRequestFeatureUpdate) Default() {
-	*v = UpdateFeaturesRequestFeatureUpdate{}
+	*v = UpdateFeaturesRequestFeatureUpdate{UpgradeType: 1}
 }
 
 func (v *UpdateFeaturesRequestFeatureUpdate) decode(r *bin.Reader, version int16, flex bool) {
+	v.Default()
 	v.Feature = r.String(flex)
 	v.MaxVersionLevel = r.Int16()
 	if version == 0 {
