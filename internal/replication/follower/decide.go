@@ -173,7 +173,7 @@ const (
 )
 
 // Truncates reports whether the action removes records from the end of the log.
-func (a Action) Truncates() bool { return a == Truncate || a == SetAside || a == Surrender || a == Recopy }
+func (a Action) Truncates() bool { return Truncate <= a && a <= Recopy }
 
 // WaitsForDisk reports whether the step has to run where it holds up no other partition. GoOffline is the outcome of a
 // truncation, and is reported from there.
