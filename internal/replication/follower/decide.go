@@ -2,7 +2,7 @@
 // It is pure. partition/replicate.go collects the facts and carries the step out.
 //
 // Deviations from Apache Kafka:
-//   - A follower does not cut below its own high watermark. It goes offline instead.
+//   - A follower does not truncate below its own high watermark, unless an operator has forced a recovery. It goes offline.
 package follower
 
 import (
@@ -21,7 +21,7 @@ import (
 //	1   the replica does not follow, or is removing records, or the response is for
 //	    another leader epoch, or for another offset than the log end                       Ignore
 //	2   the replica has failed                                                             Ignore, with that error
-//	3   a push                                                                             Append if it fits, else Ignore
+//	3   a push                                                                             Append or Ignore, see decidePush
 //	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
 //	5   there was a forced recovery, and a log without any epoch starts above both
 //	    Forced.Cut and the leader's log start                                              Reopen
@@ -42,6 +42,7 @@ import (
 //
 // A divergence names an epoch and its end in the leader's log. It lies at that end, or where this log's epochs up to that
 // one end, whichever is lower. Only Append takes records or the high watermark from the response (KAFKA-14704).
+// A filler is a batch without records that covers offsets which compaction has removed.
 func Decide(f *Facts, r *Response) Step {
 	switch {
 	case !f.IsFollowing || f.IsRemoving || r.Epoch != f.Epoch || r.From != f.End: // Case 1.
@@ -158,7 +159,7 @@ type Action uint8
 // The actions from Truncate on remove records, or move an empty log.
 const (
 	Ignore           Action = iota // Change nothing, and return Err, which may be nil.
-	Refuse                         // Change nothing, and return Err as an ErrUnfit.
+	Refuse                         // Change nothing, and return Err as an ErrUnfit, which blames the response.
 	RefuseTruncation               // Change nothing, and return Err.
 	ReportLoss                     // Keep the log, and tell the controller that it lacks committed records.
 	Append                         // Verify the batches, raise the log start to To, append, and follow the high watermark.
@@ -172,7 +173,7 @@ const (
 	Rewind                         // Like Reopen, after the first batch is verified. The producer state stays.
 )
 
-// Truncates reports whether the action removes records from the end of the log.
+// Truncates reports whether the action removes records from the end of the log. Restart removes them from its start.
 func (a Action) Truncates() bool { return Truncate <= a && a <= Recopy }
 
 // WaitsForDisk reports whether the step has to run where it holds up no other partition. GoOffline is the outcome of a
@@ -195,7 +196,7 @@ type Facts struct {
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch
 	Start, End, HighWatermark     kafka.Offset
-	Cleaned, SupersedeEnd, Reaped kafka.Offset // These come from the log's compaction.Ledger.
+	Cleaned, SupersedeEnd, Reaped kafka.Offset // Below these, keys are unique, values were replaced, and tombstones were removed.
 	Origin                        Origin
 }
 
@@ -216,12 +217,12 @@ type Response struct {
 	Epoch                   kafka.LeaderEpoch // Epoch and From are those of the request.
 	From                    kafka.Offset
 	Code                    kafka.ErrorCode
-	Diverging               *isr.EpochEnd // Diverging comes instead of records (KIP-595).
-	Records                 []byte        // Records are whole batches. They are not kept, and may be changed.
-	HighWatermark, LogStart kafka.Offset  // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
-	Told                    compaction.PeerState
-	Blind                   isr.BlindSpot
-	Producers               []byte // Producers is encoded producer state that the batches do not show.
+	Diverging               *isr.EpochEnd        // Diverging comes instead of records (KIP-595).
+	Records                 []byte               // Records are whole batches. They are not kept, and may be changed.
+	HighWatermark, LogStart kafka.Offset         // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
+	Told                    compaction.PeerState // Told is the leader's compaction state.
+	Blind                   isr.BlindSpot        // The leader may lack acknowledged records of these epochs, after the whole ISR was down.
+	Producers               []byte               // Producers is encoded producer state that the batches do not show.
 	IsPushed                bool
 	PushedBy                kafka.BrokerID
 }
