@@ -18,21 +18,19 @@ var (
 	commonTo    = []string{"topic", "list"}
 )
 
-var flagColumns = []string{"flag", "value", "default", "meaning"}
-
 func writeCommands(p *page) error {
 	root := cli.Commands(cli.Program{})
 	example, _, err := root.Find(commonTo)
 	if err != nil {
 		return fmt.Errorf("find the common flags: %w", err)
 	}
-	var common [][]string
+	var common []string
 	for _, name := range commonFlags {
 		f := example.Flags().Lookup(name)
 		if f == nil {
 			return fmt.Errorf("%s has no flag --%s: correct commonFlags", example.CommandPath(), name)
 		}
-		common = append(common, flagRow(f))
+		common = append(common, flagItem(f))
 	}
 	p.add("# Commands\n\nEvery command and flag of `holdfast`. `--help` after a command prints its section.")
 	p.verbatim(root.Example)
@@ -43,31 +41,32 @@ func writeCommands(p *page) error {
 		index = append(index, []string{commandLink(c), prose(c.Short)})
 	}
 	p.table([]string{"command", "what it does"}, index)
-	p.add("## Common flags\n\nEach command says which of these it has.")
-	p.table(flagColumns, common)
+	p.add("## Common flags\n\nA command has all of these, unless its section says otherwise.")
+	p.list(common)
 	for _, c := range root.Commands() {
 		writeCommand(p, c, "##", common, nil)
 	}
 	return nil
 }
 
-// flagTable is the table of flags in a command's section.
-type flagTable struct {
-	command *cobra.Command
-	rows    [][]string
+// section is what the page has explained under a command, so that the command's siblings can link to it.
+type section struct {
+	command    *cobra.Command
+	paragraphs []string
+	flags      []string
 }
 
-// minSharedFlags is how many flags a command must share with an earlier one before a link replaces their rows.
+// minSharedFlags is how many flags a command must share with an earlier one before a link replaces their items.
 const minSharedFlags = 4
 
 // writeCommand writes the section of a command, followed by the sections of its subcommands. `siblings` holds the
-// tables of the earlier commands with the same parent.
-func writeCommand(p *page, c *cobra.Command, heading string, common [][]string, siblings []flagTable) flagTable {
+// sections of the earlier commands with the same parent.
+func writeCommand(p *page, c *cobra.Command, heading string, common []string, siblings []section) section {
 	p.add("%s %s", heading, c.CommandPath())
 	for _, other := range c.Root().Commands() {
 		if other != c && other.Use == c.Use && other.Short == c.Short {
 			p.add("The same as %s.", commandLink(other))
-			return flagTable{}
+			return section{}
 		}
 	}
 	usage := code(strings.TrimSuffix(c.UseLine(), " [flags]"))
@@ -75,12 +74,14 @@ func writeCommand(p *page, c *cobra.Command, heading string, common [][]string, 
 		usage += " (also " + code(c.Aliases...) + ")"
 	}
 	p.add("%s: %s.", usage, prose(c.Short))
-	for _, text := range []string{c.Example, strings.TrimSpace(strings.TrimPrefix(c.Long, c.Short+"."))} {
-		if text != "" {
-			p.verbatim(text)
-		}
+	if c.CommandPath() == "holdfast completion" {
+		// Its subcommands come from cobra, and repeat one text for each shell.
+		p.add("Name `bash`, `fish`, `powershell` or `zsh`, and add `--help` to see how to install the script.")
+		return section{}
 	}
-	table := writeFlags(p, c, common, siblings)
+	written := section{command: c}
+	written.paragraphs = writeHelp(p, c, siblings)
+	written.flags = writeFlags(p, c, common, siblings)
 	var links []string
 	for _, child := range c.Commands() {
 		links = append(links, commandLink(child))
@@ -88,19 +89,46 @@ func writeCommand(p *page, c *cobra.Command, heading string, common [][]string, 
 	if len(links) > 0 {
 		p.add("Commands: %s.", strings.Join(links, ", "))
 	}
-	var tables []flagTable
+	var earlier []section
 	for _, child := range c.Commands() {
-		tables = append(tables, writeCommand(p, child, "###", common, tables))
+		earlier = append(earlier, writeCommand(p, child, "###", common, earlier))
 	}
-	return table
+	return written
+}
+
+// writeHelp writes a command's examples and description, and returns the paragraphs of the description that it has
+// written. A link replaces the paragraphs that an earlier sibling has too.
+func writeHelp(p *page, c *cobra.Command, siblings []section) []string {
+	var paragraphs, links []string
+	if description := strings.TrimSpace(strings.TrimPrefix(c.Long, c.Short+".")); description != "" {
+		paragraphs = strings.Split(description, "\n\n")
+	}
+	for _, sibling := range siblings {
+		before := len(paragraphs)
+		paragraphs = slices.DeleteFunc(paragraphs, func(text string) bool { return slices.Contains(sibling.paragraphs, text) })
+		if len(paragraphs) < before {
+			links = append(links, commandLink(sibling.command))
+		}
+	}
+	text := strings.Join(paragraphs, "\n\n")
+	if strings.TrimSpace(c.Example) != c.CommandPath() { // Such an example only repeats the heading.
+		text = strings.TrimRight(c.Example, "\n") + "\n\n" + text
+	}
+	if strings.TrimSpace(text) != "" {
+		p.verbatim(text)
+	}
+	if len(links) > 0 {
+		p.add("See also %s.", strings.Join(links, ", "))
+	}
+	return paragraphs
 }
 
 func commandLink(c *cobra.Command) string {
 	return fmt.Sprintf("[%s](#%s)", c.Name(), strings.ReplaceAll(c.CommandPath(), " ", "-"))
 }
 
-// writeFlags writes the table of a command's flags, and links to those that the page has already explained.
-func writeFlags(p *page, c *cobra.Command, common [][]string, siblings []flagTable) flagTable {
+// writeFlags lists a command's flags, and links to those that the page has already explained. It returns the list.
+func writeFlags(p *page, c *cobra.Command, common []string, siblings []section) []string {
 	var flags []*pflag.Flag
 	add := func(f *pflag.Flag) { flags = append(flags, f) }
 	c.LocalFlags().VisitAll(add)
@@ -108,31 +136,33 @@ func writeFlags(p *page, c *cobra.Command, common [][]string, siblings []flagTab
 	var links []string
 	commonNames, flags := splitFlags(flags, common)
 	for _, sibling := range siblings {
-		if names, rest := splitFlags(flags, sibling.rows); len(names) >= minSharedFlags {
+		if names, rest := splitFlags(flags, sibling.flags); len(names) >= minSharedFlags {
 			links = append(links, fmt.Sprintf("Flags as in %s: %s.", commandLink(sibling.command), code(names...)))
 			flags = rest
 		}
 	}
-	if len(commonNames) == len(common) {
-		links = append(links, "All [common flags](#common-flags) apply.")
-	} else if len(commonNames) > 0 {
-		links = append(links, fmt.Sprintf("[Common flags](#common-flags): %s.", code(commonNames...)))
+	switch {
+	case len(commonNames) == len(common):
+	case len(commonNames) > 0:
+		links = append(links, fmt.Sprintf("[Common flags](#common-flags): only %s.", code(commonNames...)))
+	case !c.HasSubCommands():
+		links = append(links, "No common flags.")
 	}
-	table := flagTable{command: c}
+	var items []string
 	for _, f := range flags {
-		table.rows = append(table.rows, flagRow(f))
+		items = append(items, flagItem(f))
 	}
-	p.table(flagColumns, table.rows)
+	p.list(items)
 	if len(links) > 0 {
 		p.add("%s", strings.Join(links, " "))
 	}
-	return table
+	return items
 }
 
-// splitFlags returns the names of the flags that have an identical row in `rows`, and the other flags.
-func splitFlags(flags []*pflag.Flag, rows [][]string) (names []string, rest []*pflag.Flag) {
+// splitFlags returns the names of the flags that have an identical item in `items`, and the other flags.
+func splitFlags(flags []*pflag.Flag, items []string) (names []string, rest []*pflag.Flag) {
 	for _, f := range flags {
-		if slices.ContainsFunc(rows, func(row []string) bool { return slices.Equal(row, flagRow(f)) }) {
+		if slices.Contains(items, flagItem(f)) {
 			names = append(names, "--"+f.Name)
 		} else {
 			rest = append(rest, f)
@@ -141,18 +171,22 @@ func splitFlags(flags []*pflag.Flag, rows [][]string) (names []string, rest []*p
 	return names, rest
 }
 
-func flagRow(f *pflag.Flag) []string {
-	names := code("--" + f.Name)
+// flagItem describes a flag as --help does: its names, the type of its value, its meaning, and any default but zero.
+func flagItem(f *pflag.Flag) string {
+	item := code("--" + f.Name)
 	if f.Shorthand != "" {
-		names = code("-"+f.Shorthand, "--"+f.Name)
+		item = code("-"+f.Shorthand, "--"+f.Name)
 	}
 	value, usage := pflag.UnquoteUsage(f)
+	if value != "" {
+		item += " *" + value + "*"
+	}
 	if f.Hidden {
-		names += " (not in `--help`)"
+		item += " (not in `--help`)"
 	}
-	initial := code(f.DefValue)
-	if slices.Contains([]string{"false", "[]", "0", "0s"}, f.DefValue) {
-		initial = "" // Zero defaults are omitted, as in --help.
+	item += ": " + prose(usage)
+	if !slices.Contains([]string{"", "false", "[]", "0", "0s"}, f.DefValue) {
+		item += " (default " + code(f.DefValue) + ")"
 	}
-	return []string{names, value, initial, prose(usage)}
+	return item
 }

@@ -27,6 +27,13 @@ func (p *page) add(format string, args ...any) {
 // verbatim appends text as a code block, which preserves its line breaks and spaces.
 func (p *page) verbatim(text string) { p.add("```text\n%s\n```", strings.Trim(text, "\n")) }
 
+// list appends a bulleted list, unless it has no items.
+func (p *page) list(items []string) {
+	if len(items) > 0 {
+		p.add("- %s", strings.Join(items, "\n- "))
+	}
+}
+
 // table appends a table, unless it has no rows.
 func (p *page) table(columns []string, rows [][]string) {
 	if len(rows) == 0 {

@@ -12,7 +12,7 @@ const settingsIntro = `Every setting of a [topic](#topic-settings) and of a [bro
 
 const topicIntro = "Set them with `holdfast topic create TOPIC --set KEY=VALUE` or `holdfast topic alter`, at any time. " +
 	"A topic without a value of its own takes that of the broker setting; where there are several, the first that is set. " +
-	"[What is deleted](../guide/retention.md#which-value-counts) says which value counts when brokers differ."
+	"The guide says [which value counts](../guide/retention.md#which-value-counts) when brokers differ."
 
 const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in the environment, or with `--set KEY=VALUE`. " +
 	"Flags override the environment, which overrides the file. " +
@@ -21,10 +21,13 @@ const brokerIntro = "Set them in the file of `holdfast server --config FILE`, in
 - *dynamic*: ` + "`holdfast cluster config set`" + ` changes it while the broker runs. The others need a restart.
 - *for the whole cluster*: a file may not have it. It is set only while the cluster runs.
 - *per listener*: ` + "`listener.name.NAME.`" + ` before it sets it for one listener, whose name is in lower case there.
-- *secret*: its value is never shown.`
+- *secret*: its value is never shown.
 
-const groupIntro = "`holdfast group config set` gives them to one group, within the brokers' `group.consumer.min.*` and " +
-	"`group.consumer.max.*`. Members of the classic protocol choose these times themselves."
+The defaults of topics, such as ` + "`log.segment.bytes`" + `, are among the [topic settings](#topic-settings). They are dynamic, and
+have the values and the default of their topic setting, unless they are listed here.`
+
+const groupIntro = "`holdfast group config set` gives them to one group, within the limits that the broker settings " +
+	"`group.consumer.*` and `group.share.*` set. Members of the classic protocol choose their own timeouts."
 
 const ignoredIntro = "They are accepted so that Kafka's files and tools work. So are whole groups, such as `zookeeper.*` and `log4j.*`. " +
 	"A value that would decide who gets in [is refused](security.md#kafkas-settings-that-are-refused). " +
@@ -34,7 +37,7 @@ const ignoredIntro = "They are accepted so that Kafka's files and tools work. So
 func writeSettings(p *page) error {
 	p.add("# Settings\n\n%s", settingsIntro)
 	var topic, broker [][]string
-	topicDocs := map[string]string{} // by the name of the broker setting that holds the default
+	topicKeys := map[string]config.Key{} // by the name of the broker setting that holds the default
 	for _, k := range config.TopicKeys() {
 		if k.Ignored != "" {
 			continue
@@ -42,15 +45,15 @@ func writeSettings(p *page) error {
 		var names []string
 		for _, s := range k.Broker {
 			names = append(names, s.Name)
-			topicDocs[s.Name] = k.Doc
+			topicKeys[s.Name] = k
 		}
 		topic = append(topic, []string{code(k.Name), values(k), defaultOf(k), code(names...), prose(k.Doc)})
 	}
 	for _, k := range config.BrokerKeys() {
-		if k.Ignored != "" {
+		if k.Ignored != "" || repeatsTopicKey(k, topicKeys[k.Name]) {
 			continue
 		}
-		doc := strings.TrimSuffix(k.Doc, " "+topicDocs[k.Name])
+		doc := strings.TrimSuffix(k.Doc, " "+topicKeys[k.Name].Doc)
 		broker = append(broker, []string{code(k.Name), values(k), defaultOf(k), notes(k), prose(doc)})
 	}
 	p.add("## Topic settings\n\n%s", topicIntro)
@@ -75,6 +78,12 @@ func writeSettings(p *page) error {
 	p.table([]string{"group settings", "why they have no effect"}, ignoredRows(config.GroupKeys()))
 	p.table([]string{"broker settings", "why they have no effect"}, ignoredRows(config.BrokerKeys()))
 	return nil
+}
+
+// repeatsTopicKey reports whether the row of a topic setting, with brokerIntro, says everything about a broker setting.
+func repeatsTopicKey(broker, topic config.Key) bool {
+	return broker.Doc == "The default of the topic setting "+topic.Name+". "+topic.Doc &&
+		notes(broker) == "dynamic" && values(broker) == values(topic) && defaultOf(broker) == defaultOf(topic)
 }
 
 // ignoredRows lists the settings without effect, in one row for each reason.
