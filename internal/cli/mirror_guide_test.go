@@ -42,6 +42,24 @@ func readGuide(p cliCluster, name string) *guide {
 // byChance matches output that varies between runs: sizes, times, cluster IDs and column padding.
 var byChance = regexp.MustCompile(`[\d.]+ (B|[KMGTP]iB)\b|\b(\d+m)?\d+[ms]\b|\d{4}-\S+Z|cluster [\w-]{22}| +`)
 
+// matchesTranscript reports whether the output equals a transcript, in which the line "..." stands for one or more lines.
+func matchesTranscript(output, transcript string) bool {
+	pattern := strings.ReplaceAll(regexp.QuoteMeta("\n"+transcript), "\n"+`\.\.\.`+"\n", `\n(?:.*\n)+`)
+	return regexp.MustCompile("^" + pattern + "$").MatchString("\n" + output)
+}
+
+func TestMatchesTranscript(t *testing.T) {
+	const output = "a\nb\nc\n"
+	for transcript, want := range map[string]bool{
+		"a\nb\nc\n": true, "a\n...\n": true, "...\nc\n": true, "...\nb\n...\n": true,
+		"a\nb\n": false, "b\n...\n": false, "a\n...\nb\nc\n": false, "a\n.\nc\n": false,
+	} {
+		if got := matchesTranscript(output, transcript); got != want {
+			t.Errorf("matchesTranscript(%q, %q) = %t, want %t", output, transcript, got, want)
+		}
+	}
+}
+
 // run runs the guide's next commands and compares their output with the page. Status commands are retried until
 // they match.
 func (g *guide) run(commands int) {
@@ -53,7 +71,7 @@ func (g *guide) run(commands int) {
 		isSo := func() bool {
 			r = g.typed(line)
 			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`") // the guides omit -b
-			return g.alike(out) == g.alike(g.here.Replace(step.prints))
+			return matchesTranscript(g.alike(out), g.alike(g.here.Replace(step.prints)))
 		}
 		if strings.HasPrefix(step.line, "mirror status") || strings.HasPrefix(step.line, "archive status") {
 			output := func() any { return r.out + r.err }

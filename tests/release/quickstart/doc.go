@@ -1,4 +1,4 @@
-// Package quickstart runs the commands of the README, the tour and docs/guide/no-loss.md as they are printed.
+// Package quickstart runs the commands of the README, the tour and testdata/losses.md as they are printed.
 //
 // A page marks its blocks in the fence:
 //
