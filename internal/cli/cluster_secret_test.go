@@ -119,8 +119,11 @@ func TestWait_DoesNotBlameTheLoginWhileASecuredBrokerStarts(t *testing.T) {
 	defer func() { _, _ = broker.Process.Kill(), broker.Wait() }() // Wait only reports the kill.
 	polling.Backoff(forever).UntilNil(t, "the wait is silent until its end", func() error {
 		said := hf(t, "", "cluster", "health", "--wait", "1s", "-b", address, "-X", secret).want(t, 1).err
-		if !strings.Contains(said, "The login with the secret has failed") || strings.Contains(said, "check the login") {
+		if !strings.Contains(said, "secret has failed") || strings.Contains(said, "check the login") {
 			return errors.New(said)
+		}
+		if strings.Contains(said, "security.protocol") || !strings.Contains(said, "until it has joined") {
+			t.Errorf("the error does not point to the broker: %s", said)
 		}
 		return nil
 	})

@@ -123,6 +123,11 @@ func (a *App) explainOperator(err error) error {
 }
 
 func (a *App) addSecretHint(err error) error {
+	if a.SecretLoginWasReset() && IsAccessError(err) {
+		return failure.WithFix(fmt.Errorf("the login with the broker secret has failed: %w", a.operatorErr),
+			"A broker resets this login until it has joined its cluster. Its log (`journalctl -u holdfast`) says what it waits for.\n"+
+				"If the port is forwarded to a broker elsewhere, log in with -F FILE.")
+	}
 	login := "Log in as an administrator, or"
 	if f, ok := errors.AsType[*failure.Failure](err); ok && f.Fix != "" {
 		login, err = f.Fix+"\nOr", f.Err
