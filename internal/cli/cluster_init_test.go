@@ -128,9 +128,54 @@ func TestClusterInit_RefusesBadHosts(t *testing.T) {
 	}
 }
 
+// These hosts need no DNS. Only the first is this machine.
+const hostA, hostB = "127.0.0.1", "192.0.2.77"
+
+func TestClusterInstall_SaysWhoseFolderItWas(t *testing.T) {
+	d := initCluster(t, hostA, hostB)
+	d.install(hostA, t.TempDir()).want(t, 0, "installed for broker 1 at "+hostA).without(t, "warning")
+	d.install(hostB, t.TempDir()).want(t, 0, "installed for broker 2 at "+hostB, hostB+" does not resolve to an address of this machine")
+	d.install("missing", t.TempDir()).want(t, 1, "no such file or directory").without(t, "ca.pem")
+}
+
+func TestCreateAdmin_SaysWhatToCheck(t *testing.T) {
+	d, etc := initCluster(t, hostA), t.TempDir()
+	create := func() result {
+		return hf(t, "a-long-password", "cluster", "create-admin", "--password-stdin", "--config-dir", etc, "--wait", "0s")
+	}
+	create().want(t, 1, "server.properties does not exist")
+	d.install(hostA, etc).want(t, 0)
+	overwrite(t, etc, "server.properties", strings.ReplaceAll(filesBelow(t, etc)["server.properties"], hostA+":9093", freeAddress()))
+	if said := create().want(t, 1).err; strings.Count(said, "its own folder") != 2 {
+		t.Errorf("the wait and the error do not both name the usual causes: %s", said)
+	}
+}
+
+func TestCertBroker_WarnsOfAnUnlistedHost(t *testing.T) {
+	d := initCluster(t, "a.example")
+	d.hf("", "cert", "broker", "a.exmaple").want(t, 0, "hosts.json does not list a.exmaple")
+	d.hf("", "cert", "broker", "A.example").want(t, 0).without(t, "warning")
+}
+
+func TestClusterInit_ExplainsMistakesWithACompanyCA(t *testing.T) {
+	other, refused := initCluster(t, hostA), clusterDir{t, filepath.Join(t.TempDir(), "cluster")}
+	refused.hf("", "cluster", "init", hostA, "--ca", filepath.Join(other.folder(hostA), "broker.pem")).want(t, 1, "is not that of a CA")
+	refused.hf("", "cluster", "init", hostA, "--ca", filepath.Join(other.path, "ca.key")).want(t, 1, "no certificate").without(t, "ssl.")
+
+	company, downloads := certstest.New(t), t.TempDir()
+	overwrite(t, downloads, "company.pem", company.PEM())
+	d := initCluster(t, "localhost", "--ca", filepath.Join(downloads, "company.pem"))
+	own := company.Intermediate(t, "issuing", time.Hour).Issue(t, pkix.Name{CommonName: "broker"}, time.Hour)
+	overwrite(t, d.folder("localhost"), "broker.pem", own.KeyPEM(t)+own.PEM())
+	d.install("localhost", t.TempDir()).want(t, 1, "intermediate")
+	d.hf("", "cert", "broker").want(t, 1, "the CA's owner").without(t, "back")
+	overwrite(t, d.path, "ca.key", certstest.Text("ENCRYPTED PRIVATE KEY", []byte("key")))
+	d.hf("", "cert", "broker").want(t, 1, "ca.key is encrypted", "openssl pkey")
+}
+
 func TestClusterInstall_ReplacesOnlyTheKeystore(t *testing.T) {
-	d, etc := initCluster(t, "a.example", "b.example"), t.TempDir()
-	d.install("a.example", etc).want(t, 0, "server.properties: installed")
+	d, etc := initCluster(t, hostA, hostB), t.TempDir()
+	d.install(hostA, etc).want(t, 0, "server.properties: installed")
 	modes := map[string]fs.FileMode{"broker.pem": 0o600, "broker.secret": 0o600, "ca.pem": 0o644, "server.properties": 0o644}
 	for name, mode := range modes {
 		wantMode(t, etc, name, mode)
@@ -140,17 +185,17 @@ func TestClusterInstall_ReplacesOnlyTheKeystore(t *testing.T) {
 	overwrite(t, etc, "server.properties", filesBelow(t, etc)["server.properties"]+"log.retention.hours=1\n")
 	want := filesBelow(t, etc)
 
-	d.install("b.example", etc).want(t, 1, "without the folder's node.id")
-	initCluster(t, "a.example").install("a.example", etc).want(t, 1, "would refuse")
-	overwrite(t, d.folder("a.example"), "broker.pem", filesBelow(t, d.folder("b.example"))["broker.pem"])
-	d.install("a.example", etc).want(t, 1, "is not for a.example:9093")
+	d.install(hostB, etc).want(t, 1, "is for broker 1 at "+hostA, "is for broker 2 at "+hostB)
+	initCluster(t, hostA).install(hostA, etc).want(t, 1, "would refuse")
+	overwrite(t, d.folder(hostA), "broker.pem", filesBelow(t, d.folder(hostB))["broker.pem"])
+	d.install(hostA, etc).want(t, 1, "is not for "+hostA+":9093")
 	if !maps.Equal(filesBelow(t, etc), want) {
 		t.Error("a refused installation has changed files")
 	}
 
-	d.hf("", "cert", "broker").want(t, 0, "a.example", "b.example")
-	d.install("a.example", etc).want(t, 0, "broker.pem: installed", "broker.secret: kept, and differs")
-	want["broker.pem"] = filesBelow(t, d.folder("a.example"))["broker.pem"]
+	d.hf("", "cert", "broker").want(t, 0, hostA, hostB)
+	d.install(hostA, etc).want(t, 0, "broker.pem: installed", "broker.secret: kept, and differs")
+	want["broker.pem"] = filesBelow(t, d.folder(hostA))["broker.pem"]
 	if got := filesBelow(t, etc); !maps.Equal(got, want) {
 		t.Errorf("files after a renewal = %v, want %v", got, want)
 	}
@@ -166,7 +211,7 @@ func TestClusterAddHost(t *testing.T) {
 	}
 	d.hf("", "cluster", "add-host", "c.example").want(t, 2, "--secret-file is missing")
 	add("", "c.example").want(t, 1, "hexadecimal")
-	add(rotated, "b.example").want(t, 2, "already broker 2")
+	add(rotated, "b.example").want(t, 2, "already broker 2", "/etc/holdfast/broker.secret")
 	add(rotated, "c.example", "--id", "2").want(t, 2, "--id 2")
 	add(rotated, "c.example").want(t, 0, "broker 3")
 	add(rotated, "d.example", "--id", "7").want(t, 0, "broker 7")

@@ -131,7 +131,7 @@ func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Br
 // at its address would pass the question on, and hide that clients cannot reach it. Only the login with
 // the secret needs just that: it goes to a broker of this machine in place of those elsewhere.
 func (a *Conn) askedAs(ctx context.Context, b kadm.BrokerDetail) int32 {
-	if a.Secret.IsZero() || isHere(ctx, b.Host) && a.listens(Address(b.Host, b.Port)) {
+	if a.Secret.IsZero() || IsHere(ctx, b.Host) && a.listens(Address(b.Host, b.Port)) {
 		return AnyBroker
 	}
 	return b.NodeID
@@ -173,7 +173,7 @@ func listenerOf(ctx context.Context, adm *kadm.Client, b kadm.BrokerDetail) *Doo
 	}
 	listen := *resource.Configs[at].Value
 	d := &Door{Broker: b.NodeID, encrypted: strings.HasPrefix(listen, "https://")}
-	d.Address, d.err = doorAddress(listen, b.Host, func(host string) bool { return isHere(ctx, host) })
+	d.Address, d.err = doorAddress(listen, b.Host, func(host string) bool { return IsHere(ctx, host) })
 	return d
 }
 

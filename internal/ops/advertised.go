@@ -70,8 +70,8 @@ func (s Secured) lookup(ctx context.Context, host string) (ips []string) {
 	return ips
 }
 
-// isHere reports whether a name or address is this machine's.
-func isHere(ctx context.Context, host string) bool {
+// IsHere reports whether a name or address is this machine's.
+func IsHere(ctx context.Context, host string) bool {
 	return IsLoopback(host) || slices.ContainsFunc(Lookup(ctx, host), func(ip string) bool { return IsLoopback(ip) || isOwn(ip) })
 }
 

@@ -71,6 +71,7 @@ func (a *app) certBrokerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			a.warnOfUnlisted(&d, names)
 			var failed error
 			for _, name := range names {
 				failed = errors.Join(failed, a.issueBroker(issuer, ca, d.hostFolder(name), append([]string{name}, aliases...)))
@@ -80,6 +81,19 @@ func (a *app) certBrokerCommand() *cobra.Command {
 	d.flag(cmd)
 	cmd.Flags().StringSliceVar(&aliases, "alias", nil, "another host name or IP address for the certificates; may be repeated")
 	return cmd
+}
+
+// warnOfUnlisted warns of each name that the directory's list of hosts lacks. A directory from `cert ca` has no list.
+func (a *app) warnOfUnlisted(d *directory, names []string) {
+	all, err := d.hosts()
+	if err != nil {
+		return
+	}
+	for _, name := range names {
+		if !slices.ContainsFunc(all, func(h host) bool { return h.Name == name }) {
+			a.Talk("warning: %s does not list %s. Unless you added that broker by hand, check the name.", d.file(hostsFile), name)
+		}
+	}
 }
 
 // parseNames replaces each name with its canonical form.

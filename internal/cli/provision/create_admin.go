@@ -60,14 +60,18 @@ func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
 	if err != nil {
 		return c, err
 	}
+	const fix = "Run this command on a broker's host, after `holdfast cluster install`."
+	file := filepath.Join(dir, settingsFile)
+	if installed[settingsFile] == nil {
+		return c, failure.WithFix(fmt.Errorf("%s does not exist", file), fix)
+	}
 	settings, err := parseSettings(installed[settingsFile], dir)
 	if err != nil {
 		return c, err
 	}
 	c.Brokers, c.SecretFile = advertised(settings), settings["broker.secret.file"]
 	if len(c.Brokers) == 0 || c.SecretFile == "" {
-		return c, failure.WithFix(fmt.Errorf("%s lacks advertised.listeners or broker.secret.file", filepath.Join(dir, settingsFile)),
-			"Run this command on a broker's host, after `holdfast cluster install`.")
+		return c, failure.WithFix(fmt.Errorf("%s lacks advertised.listeners or broker.secret.file", file), fix)
 	}
 	// A host behind NAT does not have its advertised address, so loopback is tried next.
 	if _, port, err := net.SplitHostPort(c.Brokers[0]); err == nil {
@@ -76,6 +80,10 @@ func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
 	_, err = a.BrokerSecrets(c)
 	return c, err
 }
+
+// formationChecks lists the usual reasons why a new cluster does not form.
+const formationChecks = "check that each host has installed its own folder and runs its broker, that all host names resolve,\n" +
+	"and that port " + clientPort + " is open between the hosts. `journalctl -u holdfast` shows what a broker waits for."
 
 func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wait time.Duration) error {
 	began, hasExplained := a.Streams.Clock.Now(), false
@@ -91,10 +99,11 @@ func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wa
 		if !hasExplained {
 			hasExplained = true
 			a.Talk("waiting for up to %s until all brokers have started and formed the cluster", units.Duration(wait))
+			a.Talk("If this lasts, %s", formationChecks)
 		}
 		if a.Streams.Clock.Since(began) >= wait || !clock.Wait(ctx, a.Streams.Clock, time.Second, nil) {
 			return failure.WithFix(fmt.Errorf("create the user %s: %w", administrator, err),
-				"A new cluster forms once all its brokers reach each other. `journalctl -u holdfast` shows what this one waits for.")
+				"A new cluster forms once all its brokers reach each other.\nIf it has not, %s", formationChecks)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package provision
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -95,7 +97,14 @@ func (d *directory) createCA(now time.Time) error {
 func readCA(name string) (string, error) {
 	all, err := certs.ReadTruststore(vfs.OS{}, config.Truststore{Location: name})
 	if err != nil {
-		return "", fmt.Errorf("read the CA's certificate: %w", err)
+		// The outer error names a broker's setting, which is not involved here.
+		return "", fmt.Errorf("read the CA's certificate from %s: %w", name, cmp.Or(errors.Unwrap(err), err))
+	}
+	for _, c := range all {
+		// Certificates before version 3 cannot say whether they are a CA's.
+		if !c.IsCA && c.Version >= 3 {
+			return "", fmt.Errorf("the certificate %q in %s is not that of a CA: use the certificate of its issuer", c.Subject, name)
+		}
 	}
 	return authority.PEM(all), nil
 }
@@ -120,10 +129,15 @@ func (d *directory) issuer() (*authority.Authority, string, error) {
 	}
 	key, err := readFile(d.file(caKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, ca, failure.WithFix(errNoCAKey, "Put it back as %s, or get the certificate from the CA's owner.", d.file(caKeyFile))
+		return nil, ca, failure.WithFix(errNoCAKey,
+			"Get the certificate from the CA's owner. If you have the key, save it as %s.", d.file(caKeyFile))
 	}
 	if err != nil {
 		return nil, "", err
+	}
+	if bytes.Contains(key, []byte("ENCRYPTED")) {
+		return nil, "", failure.WithFix(fmt.Errorf("%s is encrypted", d.file(caKeyFile)),
+			"Replace it with the output of `openssl pkey -in FILE`, or move it away and get the certificate from the CA's owner.")
 	}
 	issuer, err := authority.Load(authority.Pair{Certificate: ca, Key: string(key)})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -145,6 +146,9 @@ func (a *app) addHostCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := d.checkUnlisted(existing, args[0]); err != nil {
+				return err
+			}
 			all, err := withHost(existing, args[0])
 			if err != nil {
 				return err
@@ -169,6 +173,19 @@ func (a *app) addHostCommand() *cobra.Command {
 	cmd.Flags().StringVar(&secretCopy, "secret-file", "", "a copy of a running broker's secret; - reads standard input")
 	cmd.Flags().Int32Var(&id, "id", 0, "the broker's id, if the next one belongs to a broker that was added by hand")
 	return cmd
+}
+
+// checkUnlisted refuses to add a host again. A new folder would not help, because `cluster install` never replaces a secret.
+func (d *directory) checkUnlisted(all []host, argument string) error {
+	name, _, _ := strings.Cut(argument, "=")
+	for _, h := range all {
+		if strings.EqualFold(h.Name, name) {
+			return failure.Usagef("%s is already broker %d of this cluster. To correct its secret, copy a running broker's %s/%s\n"+
+				"into %s and, if that folder is installed, over the same file on the host. Then restart its broker",
+				h.Name, h.ID, configDir, secretFile, d.hostFolder(h.Name))
+		}
+	}
+	return nil
 }
 
 func (a *app) readSecret(name string) (auth.Secret, error) {

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/certs"
@@ -44,7 +45,7 @@ func (a *app) installCommand() *cobra.Command {
 			if err := locks.UnixOnly("a broker"); err != nil {
 				return err
 			}
-			if err := a.install(args[0], to, owner); err != nil || !start {
+			if err := a.install(cmd.Context(), args[0], to, owner); err != nil || !start {
 				return err
 			}
 			return a.startService(cmd.Context())
@@ -55,7 +56,7 @@ func (a *app) installCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *app) install(folder, to, ownerName string) error {
+func (a *app) install(ctx context.Context, folder, to, ownerName string) error {
 	owner, err := lookUpAccount(ownerName)
 	if err != nil {
 		return failure.WithFix(err, "Install the package first, or name the broker's system user with --owner.")
@@ -86,7 +87,42 @@ func (a *app) install(folder, to, ownerName string) error {
 			return err
 		}
 	}
+	if planned[settingsFile] == nil {
+		return nil
+	}
+	return a.reportNewHost(ctx, to, planned[settingsFile])
+}
+
+// reportNewHost says which broker this machine has become. It only warns of a name that is not this machine's, because a
+// host behind NAT does not have its advertised address.
+func (a *app) reportNewHost(ctx context.Context, dir string, text []byte) error {
+	settings, err := parseSettings(text, dir)
+	if err != nil {
+		return err
+	}
+	if err := a.report(dir, "installed for "+brokerOf(settings)); err != nil {
+		return err
+	}
+	for _, address := range advertised(settings) {
+		name, _, err := net.SplitHostPort(address)
+		if err == nil && name != "" && !ops.IsHere(ctx, name) {
+			a.Talk("warning: %s does not resolve to an address of this machine. Behind NAT, that is expected.\n"+
+				"If the folder or the name is wrong, stop the broker, delete these four files, and install the right folder.", name)
+		}
+	}
 	return nil
+}
+
+// brokerOf names the broker that has these settings.
+func brokerOf(settings map[string]string) string {
+	broker := "a broker without node.id"
+	if id := settings["node.id"]; id != "" {
+		broker = "broker " + id
+	}
+	if addresses := advertised(settings); len(addresses) > 0 {
+		return broker + " at " + addresses[0]
+	}
+	return broker
 }
 
 // packageSettings are the settings in the sample file of the .deb and .rpm packages.
@@ -121,7 +157,7 @@ func (i *installation) plan(now time.Time) (planned files, err error) {
 	if len(offered) == 0 || offered["node.id"] == settings["node.id"] && settings["node.id"] != "" {
 		return planned, i.checkCertificate(settings, now)
 	}
-	if err := i.checkNewHost(settings); err != nil {
+	if err := i.checkNewHost(settings, offered); err != nil {
 		return nil, err
 	}
 	planned[settingsFile] = i.offered[settingsFile]
@@ -135,6 +171,9 @@ func (i *installation) plan(now time.Time) (planned files, err error) {
 }
 
 func (i *installation) read() (err error) {
+	if _, err := os.Stat(i.folder); err != nil {
+		return failure.WithFix(err, "Copy hosts/HOST from the cluster directory to this machine, and name the copy.")
+	}
 	i.offered, err = readFolder(i.folder)
 	if err != nil {
 		return err
@@ -183,13 +222,14 @@ func parseSettings(text []byte, folder string) (map[string]string, error) {
 }
 
 // checkNewHost returns an error unless the host has no settings, or the package's sample with which no broker has run.
-func (i *installation) checkNewHost(settings map[string]string) error {
+func (i *installation) checkNewHost(settings, offered map[string]string) error {
 	if len(settings) == 0 {
 		return nil
 	}
 	file := filepath.Join(i.to, settingsFile)
 	if !maps.Equal(settings, i.sample) {
-		return failure.WithFix(fmt.Errorf("%s has settings without the folder's node.id, so nothing was installed", file),
+		err := fmt.Errorf("%s is for %s, but the folder is for %s, so nothing was installed", file, brokerOf(settings), brokerOf(offered))
+		return failure.WithFix(err,
 			"Check that %s is this host's folder. If the host is to become a new broker, move its settings and data away.", i.folder)
 	}
 	dataDir := settings["log.dirs"]
@@ -236,7 +276,8 @@ func (i *installation) checkCertificate(settings map[string]string, now time.Tim
 	_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: certs.Pool(roots), Intermediates: certs.Pool(chain), CurrentTime: now})
 	if err != nil {
 		return failure.WithFix(fmt.Errorf("clients that trust %s would refuse %s, so nothing was installed: %w", ca, keystore, err),
-			"Issue a certificate with this cluster's CA, as `holdfast cert broker` does, and check the clock.")
+			"Check that the certificate is from this cluster's CA, that any intermediate certificates of its chain follow it in\n"+
+				"the file, and that the clock is right.")
 	}
 	addresses := advertised(settings)
 	isCovered := func(address string) bool {

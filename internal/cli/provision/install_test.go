@@ -24,7 +24,7 @@ func TestCheckNewHost_ReplacesOnlyAnUnusedSample(t *testing.T) {
 	i := installation{sample: map[string]string{"log.dirs": data}}
 	check := func(settings map[string]string, want string) {
 		t.Helper()
-		err := i.checkNewHost(settings)
+		err := i.checkNewHost(settings, nil)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("checkNewHost(%v) = %v, want %q", settings, err, want)
 		}
@@ -36,7 +36,7 @@ func TestCheckNewHost_ReplacesOnlyAnUnusedSample(t *testing.T) {
 	}
 	create("lost+found")
 	check(i.sample, "")
-	check(map[string]string{"log.dirs": data, "log.retention.hours": "1"}, "has settings")
+	check(map[string]string{"log.dirs": data, "log.retention.hours": "1"}, "is for a broker without node.id")
 	create("orders-0")
 	check(i.sample, "is not empty")
 	check(nil, "")
