@@ -120,24 +120,46 @@ func (o *operator) renewAll() {
 	}
 }
 
-// A broker that `cluster init` did not set up gets a certificate, and admits clients by theirs.
-func TestSecurity_MTLS(t *testing.T) {
+// configure appends the first settings of a guide's section to those of a host.
+func (o *operator) configure(host, section string) {
+	etc := o.path("machines", host, "etc")
+	here := strings.NewReplacer("/etc/holdfast", etc, "a.example", host, "//:", "//"+host+":")
+	settings := here.Replace(pages.Blocks(o.t, section, "properties")[0])
+	o.run("mkdir -p " + etc + "; cat >> " + etc + "/server.properties <<'END'\n" + settings + "END")
+}
+
+// A broker that `cluster init` did not set up gets a certificate.
+func TestSecurity_TLS(t *testing.T) {
 	withOperator(t, func(o *operator) {
-		settings := strings.ReplaceAll(pages.Blocks(t, "security.md#mtls", "properties")[0], "/etc/holdfast", "$PWD/machines/a.example/etc")
-		o.run("mkdir -p machines/a.example/etc; cat > machines/a.example/etc/server.properties <<END\n" +
-			strings.ReplaceAll(settings, "$/$1", `\$/\$1`) + "END")
+		o.configure(hostA, "security.md#scram")
 		o.follow("security.md#tls")
 		o.start(hostA)
-		o.run("holdfast cluster health --wait 2m -b a.example:9092; holdfast topic create orders -b a.example:9092")
+		o.awaitCertificate(hostA, "9093")
+	})
+}
+
+// A cluster from `cluster init` admits clients by their certificates, and keeps its other logins.
+func TestSecurity_MTLS(t *testing.T) {
+	withOperator(t, func(o *operator) {
+		o.follow(installGuide)
+		o.run("holdfast acl grant consumer billing --topic orders --group billing --yes")
+		for _, host := range []string{hostA, hostB, hostC} {
+			o.configure(host, "security.md#mtls")
+			o.brokers[host].Kill()
+			o.start(host)
+		}
+		o.run("holdfast cluster health --wait 2m")
+		o.want("curl -fsSL --cacert holdfast-cluster/ca.pem https://a.example:9644/", `type="password"`)
+		o.run("curl -fsS --cacert holdfast-cluster/ca.pem -u root:$(cat holdfast-cluster/admin/root.password) " +
+			"https://a.example:8081/subjects")
 		blocks := pages.Blocks(t, "security.md#mtls", "sh")
 		o.run(blocks[0])
-		o.want("cd holdfast-cluster/clients/billing\n"+blocks[1], "orders")
+		o.want("cd holdfast-cluster/clients/billing; export HOME=$PWD\n"+blocks[1], "orders")
 
 		const files = " holdfast-cluster/clients/billing/billing"
-		o.want("holdfast cluster connections -b a.example:9093 -F"+files+".properties", "billing")
-		o.want(listTopics+" --command-config"+files+".properties", "orders")
+		o.want(strings.Replace(listTopics, "9093", "9094", 1)+" --command-config"+files+".properties", "orders")
 		o.want(`$PYTHON -c 'import json, sys, confluent_kafka as k
-config = json.load(open(sys.argv[1])) | {"bootstrap.servers": "a.example:9093"}
+config = json.load(open(sys.argv[1])) | {"bootstrap.servers": "a.example:9094"}
 print(k.Producer(config).list_topics(timeout=60).topics)'`+files+".librdkafka.json", "orders")
 	})
 }
