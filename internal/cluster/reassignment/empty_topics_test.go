@@ -1,6 +1,7 @@
 package reassignment_test
 
 import (
+	"slices"
 	"testing"
 
 	"holdfast/internal/cluster/controller"
@@ -53,5 +54,41 @@ func TestEmptyTopics_FreeOpenFilesFirst(t *testing.T) {
 	in.Disks[1].LacksFiles = true
 	if got := reassignment.PurgeForSpace(in, nil, 0).Topics; len(got) != 1 || got[0].ID != empty.ID {
 		t.Errorf("purged %v, want only %s", got, empty.Name)
+	}
+}
+
+func TestEmptyTopics_FreeDiskSpaceFirst(t *testing.T) {
+	const mib = 1 << 20
+	c := newCluster(1)
+	c.add(ample, "", "")
+	written, empty := c.deleteNew(1), c.deleteNew(2)
+	c.do(controller.MarkEmptyTopics{Topics: []controller.EmptyTopic{{ID: empty.ID, EpochSum: empty.EpochSum()}}})
+	for _, tc := range []struct {
+		name  string
+		short int64
+		want  []kafka.TopicID
+	}{
+		{"the empty topic may be enough", 8192, []kafka.TopicID{empty.ID}},
+		{"it cannot be enough", 5 * mib, []kafka.TopicID{empty.ID, written.ID}},
+		{"both may be too little", 10*mib + 8192, []kafka.TopicID{empty.ID}},
+		{"both are too little", 20 * mib, nil},
+	} {
+		for _, cause := range []string{"a full disk", "a rebuild"} {
+			in, needed := c.input(), map[kafka.BrokerID]int64{}
+			d := in.Disks[1]
+			d.Topics = []reassignment.TopicSizes{{ID: written.ID, Bytes: []int64{10 * mib, 0}}, {ID: empty.ID, Bytes: []int64{0, 0}}}
+			if cause == "a rebuild" {
+				needed[1] = tc.short
+			} else {
+				d.Full, d.Wanted = true, d.Free+tc.short
+			}
+			var got []kafka.TopicID
+			for _, topic := range reassignment.PurgeForSpace(in, needed, 0).Topics {
+				got = append(got, topic.ID)
+			}
+			if !slices.Equal(got, tc.want) {
+				t.Errorf("for %s, if %s: purged %v, want %v", cause, tc.name, got, tc.want)
+			}
+		}
 	}
 }

@@ -56,7 +56,7 @@ func PurgeForSpace(in Input, needed map[kafka.BrokerID]int64, since kafka.Offset
 		}
 		purge := Purge{topicsToFreeDisk(in, d), fmt.Sprintf("the disk of broker %d is %d %% full", id, d.Percent())}
 		if len(purge.Topics) == 0 && needed[id] > 0 {
-			purge = Purge{oldestTotaling(image, d, needed[id]),
+			purge = Purge{topicsToFree(image, d, needed[id]),
 				fmt.Sprintf("broker %d needs the room for the replicas of a dead broker", id)}
 		}
 		if len(purge.Topics) == 0 && d.LacksFiles {
@@ -79,9 +79,9 @@ func topicsToFreeDisk(in Input, d *Disk) []*meta.Topic {
 	if d.Full {
 		forWrites = max(1, d.Wanted-d.Free)
 	}
-	list := oldestTotaling(in.Image, d, max(forWrites, d.Used()-d.bytesAtPercent(in.Settings.PurgeFill)))
+	list := topicsToFree(in.Image, d, max(forWrites, d.Used()-d.bytesAtPercent(in.Settings.PurgeFill)))
 	if len(list) == 0 && d.Full {
-		return oldestTotaling(in.Image, d, forWrites)
+		return topicsToFree(in.Image, d, forWrites)
 	}
 	if len(list) == 0 {
 		return topicsToResumeWrites(in, d)
@@ -99,7 +99,7 @@ func topicsToResumeWrites(in Input, d *Disk) []*meta.Topic {
 	if !d.isOverGroupsLimit(in.Settings) || !slices.ContainsFunc(d.Topics, waits) {
 		return nil
 	}
-	return oldestTotaling(in.Image, d, d.Used()-d.bytesAtPercent(in.Settings.GroupsFill-config.ReopenPercent)+1)
+	return topicsToFree(in.Image, d, d.Used()-d.bytesAtPercent(in.Settings.GroupsFill-config.ReopenPercent)+1)
 }
 
 // Percent returns the disk usage in percent, or 0 if it is unknown.
@@ -108,6 +108,35 @@ func (d *Disk) Percent() int {
 		return 0
 	}
 	return int(100 * float64(d.Used()) / float64(d.Total))
+}
+
+// emptyReplicaBytesMax is an upper bound for the disk space that the directory and files of an empty replica take. Disk
+// reports count only the bytes of records.
+const emptyReplicaBytesMax = 64 << 10
+
+// topicsToFree returns the deleted topics to purge next in order to free `bytes` on the disk, or nil if all of them together
+// cannot free that much. These are all empty topics, and others only for what the empty ones cannot free. If that turns
+// out to be too little, the next disk report shows it.
+func topicsToFree(image *meta.Image, d *Disk, bytes int64) []*meta.Topic {
+	var empty []*meta.Topic
+	rest := bytes
+	for _, sizes := range d.Topics {
+		if t := image.TopicByID(sizes.ID); t != nil && t.Deleted != nil && t.Deleted.Empty {
+			empty = append(empty, t)
+			rest -= int64(len(sizes.Bytes)) * emptyReplicaBytesMax
+		}
+	}
+	if len(empty) > 0 && rest <= 0 {
+		return empty
+	}
+	others := oldestTotaling(image, d, rest)
+	if len(others) == 0 {
+		return nil
+	}
+	if len(oldestTotaling(image, d, bytes)) == 0 { // Whether the others are enough depends on what the empty ones really free.
+		return empty
+	}
+	return append(empty, others...)
 }
 
 // oldestTotaling returns the oldest deleted topics that together occupy at least `bytes` on the disk. It returns
