@@ -11,7 +11,7 @@ type MarkEmptyTopics struct {
 	Topics []EmptyTopic `json:"Topics"`
 }
 
-// EmptyTopic is a deleted topic of which every replica has reported a log that ends at offset 0.
+// EmptyTopic is a deleted topic of which every in-sync replica has reported a log that ends at offset 0.
 type EmptyTopic struct {
 	ID       kafka.TopicID `json:"ID"`
 	EpochSum int64         `json:"EpochSum"` // EpochSum is the topic's meta.Topic.EpochSum in those reports.

@@ -33,7 +33,7 @@ type Deletion struct {
 
 	// Incident is the number of the deletion's entry in the loss ledger, or 0 if it is unknown.
 	Incident int64
-	// Empty is true once every replica has reported that the topic never had a record.
+	// Empty is true once every in-sync replica has reported that the topic never had a record.
 	Empty bool
 }
 

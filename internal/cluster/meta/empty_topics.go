@@ -11,8 +11,8 @@ import (
 // A deleted topic is empty if it never had a record. Only the replicas know that, and only after they have stopped taking
 // writes, so the controller marks the topic some time after its deletion. Until then, and in any doubt, it is not empty.
 
-// MayMarkEmpty reports whether t is a deleted topic that is not marked as empty yet, and whose replicas can prove that it
-// is, by each having a log that ends at offset 0. t may be nil.
+// MayMarkEmpty reports whether t is a deleted topic that is not marked as empty yet, and whose in-sync replicas can prove
+// that it is, by each having a log that ends at offset 0. t may be nil.
 func (i *Image) MayMarkEmpty(t *Topic) bool {
 	if i.FeatureLevel() < LevelEmptyTopics || t == nil || t.Deleted == nil || t.Deleted.Empty {
 		return false
@@ -23,16 +23,18 @@ func (i *Image) MayMarkEmpty(t *Topic) bool {
 	}
 	for _, p := range t.Partitions {
 		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
-		if !isKnownComplete(p) || i.hasRecordsInStore(id) {
+		if !isrSawEveryRecord(p) || i.hasRecordsInStore(id) {
 			return false
 		}
 	}
 	return true
 }
 
-// isKnownComplete reports whether every replica is known to have all that the partition ever committed.
-func isKnownComplete(p Partition) bool {
-	return p.Leader != kafka.NoBroker && len(p.ISR) == len(p.Replicas) && p.Forced == nil && p.Regrow == 0
+// isrSawEveryRecord reports whether no replica outside the ISR can have a record that the ISR lacks. A replica that has left
+// the ISR can, if the others were restored from snapshots. At partition epoch 0, none has left, and the first leader still leads.
+func isrSawEveryRecord(p Partition) bool {
+	mayHaveFormerMembers := len(p.ISR) < len(p.Replicas) && p.PartitionEpoch > 0
+	return p.Leader != kafka.NoBroker && !mayHaveFormerMembers && p.Forced == nil && p.Regrow == 0
 }
 
 // hasRecordsInStore reports whether the metadata shows that records of the partition were uploaded to the store.

@@ -35,7 +35,7 @@ func TestEmptyTopics_InDoubtATopicIsNotEmpty(t *testing.T) {
 		"not deleted":          func(x *topic) { x.fate.Name, x.fate.Deleted = "reply", nil },
 		"undeleted before":     func(x *topic) { x.fate.Restored = true },
 		"no leader":            func(x *topic) { x.second.Leader = kafka.NoBroker },
-		"a replica is not in":  func(x *topic) { x.second.ISR = x.second.ISR[:1] },
+		"a replica has left":   func(x *topic) { x.second.ISR, x.second.PartitionEpoch = x.second.ISR[:1], 1 },
 		"a forced recovery":    func(x *topic) { x.second.Forced = &meta.ForcedRecovery{} },
 		"a recovered cluster":  func(x *topic) { x.second.Regrow = 3 },
 		"a mirror":             func(x *topic) { x.more = []meta.Record{&meta.Mirror{ID: id.TopicID, Phase: meta.Promoted}} },

@@ -13,8 +13,8 @@ type EmptyTopic struct {
 	EpochSum int64         `json:"EpochSum"` // EpochSum is the topic's meta.Topic.EpochSum before the broker read its logs.
 }
 
-// EmptyTopics returns the deleted topics that the disk reports prove to be empty. Every broker with a replica must have
-// reported the topic in its present state, and no broker may have reported other files of it.
+// EmptyTopics returns the deleted topics that the disk reports prove to be empty. Every broker with an in-sync replica
+// must have reported the topic in its present state, and no broker may have reported other files of it.
 func EmptyTopics(in Input) (list []*meta.Topic) {
 	reporters := map[EmptyTopic][]kafka.BrokerID{}
 	hasOtherFiles := map[kafka.TopicID]bool{}
@@ -33,17 +33,17 @@ func EmptyTopics(in Input) (list []*meta.Topic) {
 		return nil
 	}
 	for t := range in.Image.Held() {
-		if in.Image.MayMarkEmpty(t) && !hasOtherFiles[t.ID] && isOnlyOn(t, reporters[EmptyTopic{t.ID, t.EpochSum()}]) {
+		if in.Image.MayMarkEmpty(t) && !hasOtherFiles[t.ID] && isInSyncOnlyOn(t, reporters[EmptyTopic{t.ID, t.EpochSum()}]) {
 			list = append(list, t)
 		}
 	}
 	return list
 }
 
-// isOnlyOn reports whether every replica of the topic is on one of the brokers.
-func isOnlyOn(t *meta.Topic, brokers []kafka.BrokerID) bool {
+// isInSyncOnlyOn reports whether every in-sync replica of the topic is on one of the brokers.
+func isInSyncOnlyOn(t *meta.Topic, brokers []kafka.BrokerID) bool {
 	for _, p := range t.Partitions {
-		for _, id := range p.Replicas {
+		for _, id := range p.ISR {
 			if !slices.Contains(brokers, id) {
 				return false
 			}

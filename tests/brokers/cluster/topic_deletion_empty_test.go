@@ -34,7 +34,8 @@ func wantEmpty(f *brokertest.Cluster, when string, want ...string) {
 	}
 }
 
-// A topic is empty only once every replica has said so. That survives the loss of the controller, which is also a replica.
+// A topic is empty only once every replica that was ever in sync has said so. That survives the loss of the controller,
+// which is also a replica.
 func TestEmptyTopics_OnlyWithTheWordOfEveryReplica(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 3611})
@@ -59,9 +60,16 @@ func TestEmptyTopics_OnlyWithTheWordOfEveryReplica(t *testing.T) {
 		f.Brokers[brokertest.ActiveOfThreeVoters(t, f)-1].Kill(1)
 		<-time.After(30 * time.Second)
 		brokertest.SoftDelete(t, c, "late")
-		wantEmpty(f, "without the old controller", "early")
+		for _, name := range []string{"new", "new-written"} {
+			f.CreateTopic(c, name, 2, 3)
+		}
+		f.Produce(c, "new-written", 1, 0, 1)
+		for _, name := range []string{"new", "new-written"} {
+			brokertest.SoftDelete(t, c, name)
+		}
+		wantEmpty(f, "without the old controller", "early", "new")
 		f.StartAll()
-		wantEmpty(f, "after its return", "early", "late")
+		wantEmpty(f, "after its return", "early", "late", "new")
 	})
 }
 
