@@ -1,11 +1,13 @@
 package quotasvc
 
 import (
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/security/quota/usage"
 )
@@ -40,5 +42,39 @@ func TestAdmitSchema_SharesTheQuotasOfTheUsersClients(t *testing.T) {
 				t.Errorf("%s: afterwards the wait is %s with %d users remembered, want 0 and 1", c.kind, wait, len(m.registrants.throttled))
 			}
 		})
+	}
+}
+
+func TestAdmitSchema_WaitsUntilEarlierVersionsArePaidOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, ann := newMeter(), Identity{User: "User:ann"}
+		for i, step := range []struct {
+			after time.Duration
+			rate  float64
+			want  time.Duration
+		}{
+			{0, 1000, 0},
+			{0, 1000, 890 * time.Second},                // The burst covers ten seconds.
+			{90 * time.Second, 1000, 800 * time.Second}, // A refused version costs nothing.
+			{0, 10_000, 71 * time.Second},               // A raised quota acts at once.
+			{71 * time.Second, 10_000, 0},
+			{0, 10_000, 90 * time.Second},
+		} {
+			time.Sleep(step.after)
+			limits := quota.None().With(quota.Entity{User: quota.Everybody()}, quota.ProducedBytes, step.rate)
+			if wait := m.AdmitSchema(limits, ann, 900_000, 0); wait != step.want {
+				t.Errorf("step %d: the wait is %s, want %s", i, wait, step.want)
+			}
+		}
+	})
+}
+
+func TestRegistrants_AreBounded(t *testing.T) {
+	var all registrants
+	for i := range registrantsMax + 5 {
+		all.remember(kafka.Principal(fmt.Sprint("User:", i)), &registrant{})
+	}
+	if got := len(all.throttled); got != registrantsMax {
+		t.Errorf("%d users are remembered, want %d", got, registrantsMax)
 	}
 }

@@ -128,6 +128,19 @@ func TestSchemas_OnlyNewVersionsWaitForTheQuota(t *testing.T) {
 	})
 }
 
+func TestSchemas_ALargeVersionMustBePaidOffBeforeTheNext(t *testing.T) {
+	withTeams(t, 1, 0, func(t *testing.T, s teams) {
+		s.limit("bob", "producer_byte_rate", 1000)
+		bob := s.registry("bob", 0)
+		bob.Register("bob-t-value", paddedSchema(0, 50_000))
+		<-time.After(15 * time.Second)
+		bob.Want("POST /subjects/bob-t-value/versions", paddedSchema(1, 50_000), "!42901")
+		bob.Register("bob-t-value", paddedSchema(0, 50_000))
+		<-time.After(30 * time.Second)
+		bob.Register("bob-t-value", paddedSchema(1, 50_000))
+	})
+}
+
 func TestSchemas_MoreConnectionsRegisterNoFaster(t *testing.T) {
 	withTeams(t, 3, 0, func(t *testing.T, s teams) {
 		s.limit("bob", "producer_byte_rate", 10_000)
