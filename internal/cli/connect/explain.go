@@ -70,6 +70,9 @@ func Explain(brokers []string, err error) error {
 		}
 		return failure.WithFix(fmt.Errorf("cannot connect to %s: %w", where, ErrRefused),
 			"Is a broker running there? `holdfast dev` starts one on this machine; -b HOST:PORT or HOLDFAST_BROKERS selects another.")
+	case errors.As(err, &dns) && dns.IsTimeout:
+		return failure.WithFix(fmt.Errorf("cannot connect to %s: the DNS lookup of %q timed out", where, dns.Name),
+			"Check this machine's DNS servers, and the network to them.")
 	case errors.As(err, &dns):
 		return failure.WithFix(fmt.Errorf("cannot connect to %s: the name %q cannot be resolved", where, dns.Name),
 			"If you did not enter that name, a broker sent it: set its advertised.listeners to a name that clients can resolve.")
