@@ -1,6 +1,7 @@
 package healthcheck_test
 
 import (
+	"strings"
 	"testing"
 
 	"holdfast/internal/cluster/finding"
@@ -30,5 +31,12 @@ func TestChecks_OfClients(t *testing.T) {
 		if got := x.check.Severity.String(); got != x.want {
 			t.Errorf("row %d is %s, want %s: %+v", i, got, x.want, x.check)
 		}
+	}
+}
+
+func TestSchemaRegistry_SaysThatRegistrationsStopOnlyAtTheLimit(t *testing.T) {
+	got := healthcheck.SchemaRegistry(false, 232<<20, 256<<20).Text
+	if want := "schemas take 232 MiB; at 256 MiB, new ones will be refused."; !strings.HasPrefix(got, want) {
+		t.Errorf("the warning is %q, want it to begin with %q", got, want)
 	}
 }

@@ -13,7 +13,7 @@ func SchemaRegistry(isUnloaded bool, held, most int64) (c finding.Finding) {
 		c = finding.SchemasUnloaded.New(
 			kafka.SchemasTopic + " is not loaded, so the schema registry does not answer; if this stays, the broker's log says why")
 	case held > most/10*9:
-		c = finding.SchemaMemory.Newf("schemas take %d of %d MiB, and then no new one is registered. Deleting frees almost nothing. "+
+		c = finding.SchemaMemory.Newf("schemas take %d MiB; at %d MiB, new ones will be refused. Deleting frees almost nothing. "+
 			"`holdfast schema erase --subject SUBJECT --dry-run` lists the ids that can be erased, whose records would become "+
 			"unreadable", held>>20, most>>20)
 	}
