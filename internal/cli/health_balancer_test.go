@@ -47,7 +47,8 @@ func TestHealth_CallsAFencedBrokerRunningOnlyIfItAnswers(t *testing.T) {
 		want    string
 	}{
 		"dead behind a balancer": {closing.Addr().String(), reach.NoConnection, "is down: nothing answers there"},
-		"starting":               {closing.Addr().String(), reach.Healthy, "is running, but fenced"},
+		"starting or just dead":  {closing.Addr().String(), reach.Healthy, "is fenced and has not answered, but passed"},
+		"just frozen":            {silent.Addr().String(), reach.Healthy, "is fenced, and its address accepts connections but does"},
 		"frozen":                 {silent.Addr().String(), reach.Unverified, "is fenced, and its address accepts connections but does"},
 		"cut off":                {answering, reach.NoConnection, "is running, but fenced"},
 	} {

@@ -13,11 +13,13 @@ import (
 	"holdfast/internal/serving/report"
 )
 
-// examineFenced sets Listens and IsRunning of a fenced broker. An open TCP connection shows nothing of the broker,
-// because a load balancer accepts connections for a dead one too.
+// examineFenced sets Listens, IsRunning and PassedLastProbe of a fenced broker. An open TCP connection shows nothing
+// of the broker, because a load balancer accepts connections for a dead one too.
 func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Broker) {
 	b.Listens = b.Address != "" && a.listens(b.Address)
-	b.IsRunning = b.Listens && s.isHeard(b.ID)
+	_, hasReported := s.Statuses[int32(b.ID)]
+	b.IsRunning = b.Listens && hasReported
+	b.PassedLastProbe = b.Listens && s.passedLastProbe(b.ID)
 	// The console connects through the links between brokers, so it can learn no more than they have.
 	if !b.Listens || b.IsRunning || a.Config == nil || a.Config.Secured.customDial != nil {
 		return
@@ -28,16 +30,18 @@ func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Brok
 		b.IsRunning = !a.isOtherBrokerAt(ctx, b.Address, b.ID)
 		b.Listens = b.IsRunning
 	case SpokenNothing:
-		b.Listens = clock.Real{}.Since(began) >= ProbeMax // Otherwise the connection has ended.
+		isSilent := clock.Real{}.Since(began) >= ProbeMax // Otherwise the connection has ended.
+		b.PassedLastProbe = b.PassedLastProbe && !isSilent
+		b.Listens = isSilent || b.PassedLastProbe
 	}
 }
 
-// isHeard reports whether a fenced broker has answered another member: its status has arrived, or it passes that
-// member's probes. A starting broker does so while it still turns clients away.
-func (s *survey) isHeard(id kafka.BrokerID) bool {
-	for reporter, status := range s.Statuses {
+// passedLastProbe reports whether a fenced broker has passed another member's last probe. A starting broker does so
+// while it still turns clients away. The probe may be seconds old, so the broker may also have died since.
+func (s *survey) passedLastProbe(id kafka.BrokerID) bool {
+	for _, status := range s.Statuses {
 		isPassed := func(l reach.Link) bool { return l.Other(status.Broker) == id && l.BothEndsAlive() }
-		if kafka.BrokerID(reporter) == id || slices.ContainsFunc(status.BrokerLinks, isPassed) {
+		if slices.ContainsFunc(status.BrokerLinks, isPassed) {
 			return true
 		}
 	}

@@ -17,7 +17,8 @@ var (
 	RackStopsWrites = brokers.declare(Kind{Code: "rack-stops-writes", Severity: Warning, Check: "racks", IsClusterWide: true,
 		Meaning: "One rack's failure would stop writes that [a better layout](../guide/zones.md#if-health-warns) would keep going.",
 		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set auto` for votes."})
-	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem, Lines: []string{"broker ... is running, but fenced"},
+	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem,
+		Lines:   []string{"broker ... is running, but fenced", "is fenced and has not answered"},
 		Meaning: "This is normal during a start. If it lasts, the disk hangs, or the controller is unreachable.",
 		Remedy:  "Read `/readyz` and the log, then restart the broker."})
 	BrokerUnresponsive = brokers.declare(Kind{Code: "broker-unresponsive", Severity: Problem,
@@ -120,7 +121,7 @@ var (
 		Meaning: "Two brokers cannot reach each other.",
 		Remedy:  "[Repair the link](../guide/disks.md#repair-a-broken-link), and stop no other broker."})
 	StaleDNS = network.declare(Kind{Code: "stale-dns", Severity: Problem,
-		Lines:   []string{"broker ... is running, but ... cannot connect to it"},
+		Lines:   []string{"has recently connected to ..., which cannot connect to it"},
 		Meaning: "It has a new address.",
 		Remedy:  "[Wait for the DNS](../guide/disks.md#a-broker-has-a-new-address)."})
 	CutOff = network.declare(Kind{Code: "cut-off", Severity: NotReady, Check: "links", Cause: "cut-off",

@@ -136,21 +136,16 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	// This founding member has never registered, and the controller reports that it waits for it.
 	case b.Fenced && b.Address == "":
 	case stale.HasStaleDNS():
-		h.add(finding.StaleDNS, "%s is running, but broker %d cannot connect to it: %s", b.name(), stale.From, stale.Advice())
+		h.add(finding.StaleDNS, "%s has recently connected to broker %d, which cannot connect to it: %s",
+			b.name(), stale.From, stale.Advice())
 	case b.Fenced && b.Unlisted:
 		kind := finding.BrokerDown
 		if b.OnlyController {
 			kind = finding.ControllerDown
 		}
 		h.add(kind, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
-	case b.Fenced && b.IsRunning:
-		h.add(finding.BrokerFenced,
-			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
-				"Read its log before you replace its disk", b.ID, b.Address)
 	case b.Fenced && b.Listens:
-		h.add(finding.BrokerUnresponsive,
-			"broker %d (%s) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a "+
-				"load balancer", b.ID, b.Address)
+		h.fencedButListening(b)
 	case !b.Fenced && b.LookupError != "":
 		h.add(finding.NameUnresolved,
 			"broker %d tells clients to connect to %s, but the DNS lookup of that name fails here (%s). Connected clients may "+
@@ -184,6 +179,24 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	}
 	for _, c := range b.Checks {
 		h.check(b, c)
+	}
+}
+
+// fencedButListening adds the finding about a fenced broker whose address accepts connections.
+func (h *Health) fencedButListening(b Broker) {
+	switch {
+	case b.IsRunning:
+		h.add(finding.BrokerFenced,
+			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
+				"Read its log before you replace its disk", b.ID, b.Address)
+	case b.PassedLastProbe:
+		h.add(finding.BrokerFenced,
+			"broker %d (%s) is fenced and has not answered, but passed another broker's last probe: it may be starting, or "+
+				"have just stopped. Read its log before you replace its disk", b.ID, b.Address)
+	default:
+		h.add(finding.BrokerUnresponsive,
+			"broker %d (%s) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a "+
+				"load balancer", b.ID, b.Address)
 	}
 }
 
@@ -231,8 +244,8 @@ func NoController(brokers []Broker) string {
 	}
 	slices.Sort(without)
 	needed := majority(voters)
-	if slices.ContainsFunc(brokers, Broker.hasStaleDNS) { // The missing members are running, so a recovery would be wrong.
-		needed = "a majority of the voters must reach each other, and the DNS lacks the address of a running member"
+	if slices.ContainsFunc(brokers, Broker.hasStaleDNS) { // The missing members are probably running, so a recovery would be wrong.
+		needed = "a majority of the voters must reach each other, and the DNS lacks the address of one that has recently connected"
 	}
 	return fmt.Sprintf("broker %s knows of no controller: %s; topics and leaders cannot change", joined(without, " and "), needed)
 }

@@ -60,7 +60,7 @@ func (h *Health) links(c *Cluster) {
 }
 
 // staleLinkTo returns a link that fails because the name of member `id` has an outdated DNS answer, or the zero Link.
-// The broker that reports such a link has just had a connection from that member, which is therefore running.
+// The broker that reports such a link has recently had a connection from that member, which may have died since.
 func (c *Cluster) staleLinkTo(id kafka.BrokerID) reach.Link {
 	for _, b := range c.Brokers {
 		for _, l := range b.BrokerLinks {

@@ -14,7 +14,7 @@ import (
 
 func TestHealth_NamesAnOutdatedDNSAnswerInPlaceOfRecoveryAndFirewall(t *testing.T) {
 	const evidence = "broker 2 connects from 10.0.0.9, but its name pod-2 resolves to 10.0.0.5"
-	wrong := regexp.MustCompile("cluster recover|firewall|is down")
+	wrong := regexp.MustCompile("cluster recover|firewall|is down|running")
 	bare := reach.Link{From: 1, To: 2, State: reach.NoConnection}
 	explained := bare
 	explained.StaleDNS = evidence

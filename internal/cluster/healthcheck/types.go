@@ -35,8 +35,11 @@ type Broker struct {
 	// Listens is true if something that may be the broker accepts connections at its address. It is tested only for
 	// brokers that are fenced, are relayed or report no status.
 	Listens bool
-	// IsRunning is true if a fenced broker that listens has answered the command or another member.
+	// IsRunning is true if a fenced broker that listens has answered this command, directly or through another member.
 	IsRunning bool
+	// PassedLastProbe is true if a fenced broker has passed another member's last probe, which may be seconds old. It
+	// is false if the broker has left this command's connection open in silence.
+	PassedLastProbe bool
 	// LookupError is the error with which the DNS lookup of the broker's host name has failed, or "". It is set only
 	// where Listens is tested.
 	LookupError string

@@ -76,7 +76,7 @@ func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	}
 	if len(unresponsive) > 0 {
 		whys = append(whys, brokersAre(unresponsive, "unresponsive"))
-		steps = append(steps, "restart "+brokers(unresponsive, "and"))
+		steps = append(steps, "restart "+brokers(unresponsive, "and")+" if that lasts")
 	}
 	for _, id := range down {
 		if fault, has := diskFaults[m[id].Impairment]; has {
