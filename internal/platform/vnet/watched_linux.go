@@ -81,7 +81,8 @@ func (w *Watched) call(tcp *net.TCPConn, name string, whenReady func(syscall.Raw
 	case err != nil:
 		return 0, err
 	case callErr != nil:
-		return 0, &net.OpError{Op: name, Net: "tcp", Source: tcp.LocalAddr(), Addr: tcp.RemoteAddr(), Err: os.NewSyscallError(name, callErr)}
+		return 0, &net.OpError{Op: name, Net: "tcp", Source: tcp.LocalAddr(), Addr: tcp.RemoteAddr(),
+			Err: os.NewSyscallError(name, callErr)}
 	}
 	return n, nil
 }

@@ -55,8 +55,8 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 	p.mu.Lock()
 	x, ledger := &p.mu.following, p.log.Ledger()
 	f := follower.Facts{IsFollowing: p.mu.role == follows, IsRemoving: x.cutting, Failure: p.mu.failed, Epoch: p.mu.epoch, Leader: x.leader,
-		IsElectable: x.electable, Forced: x.forced, HasMatched: x.rules.HasMatched(), HasRewound: hasRewound, IsPageCached: p.IsPageCached(),
-		Log: history{p.log}, Start: p.log.Start(), HighWatermark: x.rules.HighWatermark(),
+		IsElectable: x.electable, Forced: x.forced, HasMatched: x.rules.HasMatched(), HasRewound: hasRewound,
+		IsPageCached: p.IsPageCached(), Log: history{p.log}, Start: p.log.Start(), HighWatermark: x.rules.HighWatermark(),
 		Cleaned: ledger.Cleaned, SupersedeEnd: ledger.SupersedeEnd, Reaped: ledger.Reaped}
 	f.LastEpoch, f.End = p.log.Tail()
 	if p.mu.reaping != nil {

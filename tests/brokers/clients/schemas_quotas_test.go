@@ -91,7 +91,8 @@ func (s teams) warning(user string, kind *finding.Kind, large bool) string {
 
 // paddedSchema returns the request body of the nth schema of about `bytes` bytes. All are compatible.
 func paddedSchema(n, bytes int) string {
-	return fmt.Sprintf(`{"schema":%q}`, fmt.Sprintf(`{"type":"record","name":"R","doc":"%d %s","fields":[]}`, n, strings.Repeat("x", bytes)))
+	return fmt.Sprintf(`{"schema":%q}`,
+		fmt.Sprintf(`{"type":"record","name":"R","doc":"%d %s","fields":[]}`, n, strings.Repeat("x", bytes)))
 }
 
 func TestSchemas_OnlyNewVersionsWaitForTheQuota(t *testing.T) {

@@ -43,7 +43,8 @@ func replayRows() []row {
 				fromDisk,
 			}},
 		{name: "replaylater", title: "a second replay, five minutes or more after the first", replay: replayLater, partitions: 3,
-			about:   "memory is not limited, and Holdfast [verifies the records again](../internals/decisions/0050-reads-from-the-disk.md).",
+			about: "memory is not limited, and Holdfast " +
+				"[verifies the records again](../internals/decisions/0050-reads-from-the-disk.md).",
 			figures: []figure{{rateLabel, "MB/s", "", nil}, {cpuLabel, "brokerCPUs/GB", "", nil}, {fromDisk.title, fromDisk.key, "", nil}}},
 		{name: "overflow", title: "a busy and a quiet topic beside a replay of twice the page cache", replay: replayOverflow, partitions: 1,
 			about: "the busy topic gets 2,000 records a second in 6 partitions, and the quiet one 100 in 100.",
