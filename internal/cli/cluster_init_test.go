@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -134,7 +135,8 @@ const hostA, hostB = "127.0.0.1", "192.0.2.77"
 func TestClusterInstall_SaysWhoseFolderItWas(t *testing.T) {
 	d := initCluster(t, hostA, hostB)
 	d.install(hostA, t.TempDir()).want(t, 0, "installed for broker 1 at "+hostA).without(t, "warning")
-	d.install(hostB, t.TempDir()).want(t, 0, "installed for broker 2 at "+hostB, hostB+" does not resolve to an address of this machine")
+	d.install(hostB, t.TempDir()).want(t, 0, "installed for broker 2 at "+hostB, hostB+" does not resolve to an address of this machine",
+		"move its data directory away")
 	d.install("missing", t.TempDir()).want(t, 1, "no such file or directory").without(t, "ca.pem")
 }
 
@@ -193,8 +195,10 @@ func TestClusterInstall_ReplacesOnlyTheKeystore(t *testing.T) {
 		t.Error("a refused installation has changed files")
 	}
 
-	d.hf("", "cert", "broker").want(t, 0, hostA, hostB)
-	d.install(hostA, etc).want(t, 0, "broker.pem: installed", "broker.secret: kept, and differs")
+	renewed := d.hf("", "cert", "broker").want(t, 0, hostA, hostB)
+	expiry := regexp.MustCompile(`certificate valid until \S+`).FindString(renewed.out)
+	d.install(hostA, etc).want(t, 0, "broker.pem: installed, "+expiry, "broker.secret: kept, and differs")
+	d.install(hostA, etc).want(t, 0, "broker.pem: unchanged, "+expiry)
 	want["broker.pem"] = filesBelow(t, d.folder(hostA))["broker.pem"]
 	if got := filesBelow(t, etc); !maps.Equal(got, want) {
 		t.Errorf("files after a renewal = %v, want %v", got, want)
@@ -213,7 +217,7 @@ func TestClusterAddHost(t *testing.T) {
 	add("", "c.example").want(t, 1, "hexadecimal")
 	add(rotated, "b.example").want(t, 2, "already broker 2", "/etc/holdfast/broker.secret")
 	add(rotated, "c.example", "--id", "2").want(t, 2, "--id 2")
-	add(rotated, "c.example").want(t, 0, "broker 3")
+	add(rotated, "c.example").want(t, 0, "broker 3", "copy your own settings")
 	add(rotated, "d.example", "--id", "7").want(t, 0, "broker 7")
 	add(rotated, "e.example").want(t, 0, "broker 8")
 	got := filesBelow(t, d.folder("c.example"))
@@ -236,6 +240,10 @@ func TestCertBroker_ARenewalKeepsAliases(t *testing.T) {
 		t.Error(err)
 	}
 	d.hf("", "cert", "client", "../root").want(t, 2, "expected a user name")
+}
+
+func TestCertClient_SaysThatTheFilesNameNoBroker(t *testing.T) {
+	initCluster(t, "a.example").hf("", "cert", "client", "billing").want(t, 0, "bootstrap.servers")
 }
 
 func TestClusterInit_CompanyCA(t *testing.T) {

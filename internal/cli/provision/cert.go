@@ -176,5 +176,9 @@ func (a *app) issueClient(d *directory, user string) error {
 	if err := f.writeTo(folder); err != nil {
 		return err
 	}
-	return a.report(folder, "client files, "+validUntil(pair.Expires))
+	if err := a.report(folder, "client files, "+validUntil(pair.Expires)); err != nil {
+		return err
+	}
+	a.Talk("The files name no broker. Give the client the address of the mTLS listener, as bootstrap.servers or with -b.")
+	return nil
 }

@@ -167,6 +167,7 @@ func (a *app) addHostCommand() *cobra.Command {
 			if err := a.writeHost(&d, *added, all, secret); err != nil {
 				return err
 			}
+			a.Talk("Before you install the folder, copy your own settings into its %s, above all any other listeners.", settingsFile)
 			return d.saveHosts(all)
 		})}
 	d.flag(cmd)

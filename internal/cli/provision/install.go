@@ -83,6 +83,12 @@ func (a *app) install(ctx context.Context, folder, to, ownerName string) error {
 		} else if !bytes.Equal(i.installed[name], i.offered[name]) {
 			result = "kept, and differs from the folder's"
 		}
+		if name == keystoreFile {
+			if bytes.Equal(i.installed[name], i.offered[name]) {
+				result = "unchanged"
+			}
+			result += ", " + validUntil(i.expires)
+		}
 		if err := a.report(filepath.Join(to, name), result); err != nil {
 			return err
 		}
@@ -107,7 +113,8 @@ func (a *app) reportNewHost(ctx context.Context, dir string, text []byte) error 
 		name, _, err := net.SplitHostPort(address)
 		if err == nil && name != "" && !ops.IsHere(ctx, name) {
 			a.Talk("warning: %s does not resolve to an address of this machine. Behind NAT, that is expected.\n"+
-				"If the folder or the name is wrong, stop the broker, delete these four files, and install the right folder.", name)
+				"If the folder or the name is wrong, stop the broker, delete these four files, move its data directory away,\n"+
+				"and install the right folder.", name)
 		}
 	}
 	return nil
@@ -135,6 +142,7 @@ type installation struct {
 	folder, to         string
 	sample             map[string]string // sample has the only settings that may be replaced.
 	offered, installed files             // These are the files in `folder` and in `to`. plan reads them.
+	expires            time.Time         // expires is when the offered certificate expires. plan reads it.
 }
 
 // plan returns the files to write, or the reason why none may be written.
@@ -261,6 +269,7 @@ func (i *installation) checkCertificate(settings map[string]string, now time.Tim
 	if err != nil {
 		return err
 	}
+	i.expires = pair.Leaf.NotAfter
 	ca := filepath.Join(i.folder, caFile)
 	if i.installed[caFile] != nil {
 		ca = filepath.Join(i.to, caFile)
