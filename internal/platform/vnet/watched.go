@@ -16,7 +16,7 @@ type Watched struct {
 	Watcher Watcher
 }
 
-// blocking runs an operation that does not tell its work from its waits.
+// blocking runs a read or a write, and counts its whole duration as a wait.
 func (w *Watched) blocking(operation func([]byte) (int, error), p []byte) (int, error) {
 	w.Watcher.Pause()
 	defer w.Watcher.Resume()
