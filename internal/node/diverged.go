@@ -16,9 +16,16 @@ import (
 // and an operator who "repaired" it by emptying its directory would lose the records.
 func diverged(replicas []*partition.Partition) []finding.Finding {
 	var places []string
+	verb := "may lack"
 	for _, p := range replicas {
-		if d, is := errors.AsType[*follower.DivergedBelowHighWatermarkError](p.Err()); is {
-			places = append(places, fmt.Sprintf("%s-%d from offset %d (`%s`)", p.Topic(), p.ID().Partition, d.Cut,
+		if d, is := errors.AsType[*follower.DivergedError](p.Err()); is {
+			records := fmt.Sprintf("from offset %d", d.Cut)
+			if d.IsUncompared {
+				records += ", which cannot be compared with the restored leader's log"
+			} else {
+				verb = "lacks"
+			}
+			places = append(places, fmt.Sprintf("%s-%d %s (`%s`)", p.Topic(), p.ID().Partition, records,
 				shell.Holdfast("topic recover", p.Topic()).With("-p", p.ID().Partition)))
 		}
 	}
@@ -26,6 +33,6 @@ func diverged(replicas []*partition.Partition) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{finding.Diverged.Newf(
-		"%d replicas have acknowledged records that their leader lacks, and will not catch up. This may be the only copy: keep this "+
-			"broker's directory, and stop a leader that runs on a backup. %s", len(places), healthcheck.ListNames(places))}
+		"%d replicas have acknowledged records that their leader %s, and will not catch up. This may be the only copy: keep this "+
+			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verb, healthcheck.ListNames(places))}
 }

@@ -257,7 +257,7 @@ func TestFollow_RefusesToCutCommittedRecords(t *testing.T) {
 		r.follow(1)
 		<-time.After(time.Second)
 		synctest.Wait()
-		diverged, ok := errors.AsType[*rule.DivergedBelowHighWatermarkError](p.Err())
+		diverged, ok := errors.AsType[*rule.DivergedError](p.Err())
 		if !ok || string(content(t, p)) != before {
 			t.Errorf("error %v (%v), bytes kept: %v", p.Err(), diverged, string(content(t, p)) == before)
 		}

@@ -23,22 +23,23 @@ import (
 //	2   the replica has failed                                                             Ignore, with that error
 //	3   a push                                                                             Append or Ignore, see decidePush
 //	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
-//	5   there was a forced recovery, and a log without any epoch starts above both
-//	    Forced.Cut and the leader's log start                                              Reopen
-//	6   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
-//	7   any other OFFSET_OUT_OF_RANGE                                                      Refuse
+//	5   a log without any epoch starts above the leader's log start, and there was a
+//	    forced recovery, or the leader has a blind spot and this replica is not electable  Reopen
+//	6   a restored leader has trimmed or evicted past this log, see isUncomparable         GoOffline
+//	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
+//	8   any other OFFSET_OUT_OF_RANGE                                                      Refuse
 //	    a divergence, and
-//	8       the log has already matched in this leader epoch                               Refuse
-//	9       there is neither a record nor an epoch to remove                               RefuseTruncation
-//	10      it lies below the high watermark, and no forced recovery allows that           GoOffline
-//	11      the log predates a forced recovery                                             Surrender
-//	12      the first record to remove has an epoch below the leader's Blind.Below         SetAside
-//	13      none of these                                                                  Truncate
-//	14  the log is empty, and starts inside the first batch, which is no filler            Rewind, and decide again
+//	9       the log has already matched in this leader epoch                               Refuse
+//	10      there is neither a record nor an epoch to remove                               Refuse
+//	11      it lies below the high watermark, and no forced recovery allows that           GoOffline
+//	12      the log predates a forced recovery                                             Surrender
+//	13      the first record to remove has an epoch below the leader's Blind.Below         SetAside
+//	14      none of these                                                                  Truncate
+//	15  the log is empty, and starts inside the first batch, which is no filler            Rewind, and decide again
 //	    compaction requires a new copy of the log (see mustRecopy), and
-//	15      the replica is electable                                                       ReportLoss
-//	16      it is not                                                                      Recopy
-//	17  anything else, with or without records                                             Append
+//	16      the replica is electable                                                       ReportLoss
+//	17      it is not                                                                      Recopy
+//	18  anything else, with or without records                                             Append
 //
 // A divergence names an epoch and its end in the leader's log. It lies at that end, or where this log's epochs up to that
 // one end, whichever is lower. Only Append takes records or the high watermark from the response (KAFKA-14704).
@@ -54,11 +55,14 @@ func Decide(f *Facts, r *Response) Step {
 	case r.Code != kafka.ErrNone && r.Code != kafka.ErrOffsetOutOfRange: // Case 4.
 		return Step{Action: Ignore, Err: r.Code}
 	// Case 5. The leader may have written other records below this log's start, and there is no epoch to compare.
-	case f.predatesRecovery() && f.LastEpoch == kafka.NoLeaderEpoch && f.Start > max(f.Forced.Cut, r.LogStart) && !f.HasRewound:
-		return Step{Action: Reopen, To: max(f.Forced.Cut, r.LogStart)}
-	case r.Code == kafka.ErrOffsetOutOfRange && r.LogStart > f.End: // Case 6. All records here were deleted or evicted.
+	case f.LastEpoch == kafka.NoLeaderEpoch && f.Start > r.LogStart && !f.HasRewound &&
+		(f.predatesRecovery() || r.Blind.Exists() && !f.IsElectable):
+		return Step{Action: Reopen, To: r.LogStart}
+	case f.isUncomparable(r): // Case 6.
+		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true}}
+	case r.Code == kafka.ErrOffsetOutOfRange && r.LogStart > f.End: // Case 7. All records here were deleted or evicted.
 		return Step{Action: Restart, To: r.LogStart}
-	case r.Code == kafka.ErrOffsetOutOfRange: // Case 7.
+	case r.Code == kafka.ErrOffsetOutOfRange: // Case 8.
 		return Step{Action: Refuse, Err: fmt.Errorf("out of the range of a log that starts at %d", r.LogStart)}
 	case r.Diverging != nil:
 		return f.decideDivergence(*r.Diverging, r.Blind)
@@ -74,28 +78,35 @@ func (f *Facts) decidePush(r *Response) Step {
 	return Step{Action: Ignore}
 }
 
+// isUncomparable reports whether the log has records below the log start of a leader that was restored to before the last
+// of them, and agrees with it on no later record. That leader may never have had them, and has no epochs left to compare.
+func (f *Facts) isUncomparable(r *Response) bool {
+	return !f.HasMatched && !f.predatesRecovery() && r.Blind.MayHideAcked(f.LastEpoch) && r.Blind.IsRestore(f.LastAppend) &&
+		f.Start < min(f.End, r.LogStart) && (f.End <= r.LogStart || r.Diverging != nil && r.Diverging.End <= r.LogStart)
+}
+
 func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step {
 	to := isr.TruncationPoint(f.Log, leader)
 	switch {
-	// Case 8. A leader only appends, so this is a late response about a log that was truncated and has grown again.
+	// Case 9. A leader only appends, so this is a late response about a log that was truncated and has grown again.
 	case f.HasMatched:
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, and has matched before", leader.Epoch, leader.End)}
-	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 9.
-		return Step{Action: RefuseTruncation, Err: &NotDivergingError{Leader: leader, Own: isr.EpochEnd{Epoch: f.LastEpoch, End: f.End}}}
-	case to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut): // Case 10.
-		return Step{Action: GoOffline, Err: &DivergedBelowHighWatermarkError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark}}
-	case f.predatesRecovery(): // Case 11. The high watermark here may be old, so any record may be committed.
+	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 10. A truncation would only repeat the same fetch.
+		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, but nothing is to be cut", leader.Epoch, leader.End)}
+	case to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut): // Case 11.
+		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark}}
+	case f.predatesRecovery(): // Case 12. The high watermark here may be old, so any record may be committed.
 		return Step{Action: Surrender, To: to}
-	case to < f.End && blind.MayHideAcked(f.Log.EpochAt(to)): // Case 12.
+	case to < f.End && blind.MayHideAcked(f.Log.EpochAt(to)): // Case 13.
 		return Step{Action: SetAside, To: to}
 	}
-	return Step{Action: Truncate, To: to} // Case 13.
+	return Step{Action: Truncate, To: to} // Case 14.
 }
 
 func (f *Facts) decideRecords(r *Response) Step {
 	first, err := record.ParseHeader(r.Records)
 	endsInside := err == nil && first.BaseOffset < f.End && f.End < first.End()
-	if endsInside && !first.IsFiller() && f.Start == f.End { // Case 14. DeleteRecords has put the leader's log start there.
+	if endsInside && !first.IsFiller() && f.Start == f.End { // Case 15. DeleteRecords has put the leader's log start there.
 		return Step{Action: Rewind, To: first.BaseOffset, BatchSize: min(len(r.Records), first.Size())}
 	}
 	step := Step{Action: Append, To: min(r.LogStart, r.HighWatermark), Clips: endsInside && first.IsFiller()}
@@ -107,9 +118,9 @@ func (f *Facts) decideRecords(r *Response) Step {
 			step.Origin.Source = r.Told.Source(r.Epoch)
 		}
 		switch recopy := f.mustRecopy(own, r); {
-		case recopy && f.IsElectable: // Case 15. It could be elected with an empty log.
+		case recopy && f.IsElectable: // Case 16. It could be elected with an empty log.
 			return Step{Action: ReportLoss, Err: ErrStillElectable, Origin: step.Origin}
-		case recopy: // Case 16.
+		case recopy: // Case 17.
 			return Step{Action: Recopy, Origin: step.Origin}
 		}
 		step.Origin.LedgerEpoch = r.Epoch
@@ -119,7 +130,7 @@ func (f *Facts) decideRecords(r *Response) Step {
 		}
 	}
 	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || f.LacksDates || len(r.Producers) > 0
-	return step // Case 17.
+	return step // Case 18.
 }
 
 // mustRecopy reports whether the log may have a value that was deleted, or lack a value that the leader has.
@@ -158,26 +169,24 @@ type Action uint8
 
 // The actions from Truncate on remove records, or move an empty log.
 const (
-	Ignore           Action = iota // Change nothing, and return Err, which may be nil.
-	Refuse                         // Change nothing, and return Err as an ErrUnfit, which blames the response.
-	RefuseTruncation               // Change nothing, and return Err.
-	ReportLoss                     // Keep the log, and tell the controller that it lacks committed records.
-	Append                         // Verify the batches, raise the log start to To, append, and follow the high watermark.
-	GoOffline                      // Keep the log, and stop following until this replica leads or a recovery is forced.
-	Truncate                       // Remove the records and epochs from To on.
-	SetAside                       // Truncate, after a copy of the records is saved. They may have been acknowledged.
-	Surrender                      // Like SetAside, but the high watermark goes down. Below SupersedeEnd, all records go.
-	Recopy                         // Empty the log, after a copy is saved that stays until the replica is in sync.
-	Restart                        // Empty the log without a copy, and continue at To, which is above its end.
-	Reopen                         // Let the empty log continue at To, which is below its start.
-	Rewind                         // Like Reopen, after the first batch is verified. The producer state stays.
+	Ignore     Action = iota // Change nothing, and return Err, which may be nil.
+	Refuse                   // Change nothing, and return Err as an ErrUnfit, which blames the response.
+	ReportLoss               // Keep the log, and tell the controller that it lacks committed records.
+	Append                   // Verify the batches, raise the log start to To, append, and follow the high watermark.
+	GoOffline                // Keep the log, and stop following until this replica leads or a recovery is forced.
+	Truncate                 // Remove the records and epochs from To on.
+	SetAside                 // Truncate, after a copy of the records is saved. They may have been acknowledged.
+	Surrender                // Like SetAside, but the high watermark goes down. Below SupersedeEnd, all records go.
+	Recopy                   // Empty the log, after a copy is saved that stays until the replica is in sync.
+	Restart                  // Empty the log without a copy, and continue at To, which is above its end.
+	Reopen                   // Let the empty log continue at To, which is below its start.
+	Rewind                   // Like Reopen, after the first batch is verified. The producer state stays.
 )
 
 // Truncates reports whether the action removes records from the end of the log. Restart removes them from its start.
 func (a Action) Truncates() bool { return Truncate <= a && a <= Recopy }
 
-// WaitsForDisk reports whether the step has to run where it holds up no other partition. GoOffline is the outcome of a
-// truncation, and is reported from there.
+// WaitsForDisk reports whether the step has to run where it holds up no other partition. GoOffline replaces such a step.
 func (s Step) WaitsForDisk() bool { return s.Action >= GoOffline || s.storesFirst }
 
 // Facts describe the replica when the response is applied.
@@ -196,7 +205,8 @@ type Facts struct {
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch
 	Start, End, HighWatermark     kafka.Offset
-	Cleaned, SupersedeEnd, Reaped kafka.Offset // Below these, keys are unique, values were replaced, and tombstones were removed.
+	LastAppend                    kafka.Timestamp // It is set only if the leader has a blind spot and a higher log start.
+	Cleaned, SupersedeEnd, Reaped kafka.Offset    // Below these, keys are unique, values were replaced, and tombstones were removed.
 	Origin                        Origin
 }
 
@@ -231,24 +241,18 @@ type Response struct {
 var ErrStillElectable = errors.New("this replica has missed deleted keys, and copies its partition anew " +
 	"as soon as the controller knows that it cannot lead")
 
-// DivergedBelowHighWatermarkError is the error of GoOffline. Either the leader or the follower's high watermark is wrong,
-// and a truncation could remove the last copy of an acknowledged record.
-type DivergedBelowHighWatermarkError struct {
+// DivergedError is the error of GoOffline. The leader may lack acknowledged records, and this log may have their last copy.
+type DivergedError struct {
 	Leader             isr.EpochEnd // where the leader says that the logs part
 	Cut, HighWatermark kafka.Offset
+	IsUncompared       bool // The logs cannot be compared, and may differ from Cut on.
 }
 
-// Error names the cut and the high watermark.
-func (e *DivergedBelowHighWatermarkError) Error() string {
+// Error says which records are at stake.
+func (e *DivergedError) Error() string {
+	if e.IsUncompared {
+		return fmt.Sprintf("follow: the leader was restored from a copy, and may never have had the records from offset %d on", e.Cut)
+	}
 	return fmt.Sprintf("follow: the leader's epoch %d ends at %d, which asks for a cut to %d, below the high watermark %d: "+
 		"committed records would be lost", e.Leader.Epoch, e.Leader.End, e.Cut, e.HighWatermark)
-}
-
-// NotDivergingError is the error of RefuseTruncation. Following such a response would repeat the same fetch for ever.
-type NotDivergingError struct{ Leader, Own isr.EpochEnd }
-
-// Error names both ends.
-func (e *NotDivergingError) Error() string {
-	return fmt.Sprintf("follow: the leader says that the logs part at epoch %d, offset %d; the own log ends in epoch %d at %d "+
-		"and has nothing to cut", e.Leader.Epoch, e.Leader.End, e.Own.Epoch, e.Own.End)
 }

@@ -12,14 +12,17 @@ package follower_test
 //  4. A follower goes offline only if a leader was restored, and otherwise catches up when the faults stop.
 //
 // Its bounds: every append is durable at once, and a step is atomic. No snapshot from before a forced recovery is restored,
-// and a restored follower is not elected before it has caught up. A trim or an eviction covers every record below its
-// offset, also one that a restored leader lacks.
+// and a restored follower is not elected before it has caught up. A restored leader has evidence of its restore, which a
+// second restart does not erase.
 //
 // It excuses three flaws of the rules:
 //   - After the restore of a leader, a follower may truncate below its SupersedeEnd, and then lacks keys.
 //   - A restored follower that is still electable can keep a deleted key, if a crash has moved the leader's high watermark
-//     back, and the leader's Cleaned is below its Reaped.
+//     back.
 //   - A follower for which endsInsideFirstBatch is true refuses that batch until the leader's log start moves.
+//
+// Of 400,000 seeds, six fail: one by the second flaw, one whose follower stays offline after a forced recovery, and four in
+// which three forced recoveries alternate between two histories.
 
 import (
 	"cmp"
@@ -114,6 +117,12 @@ var openings = []string{
 	// An empty log starts above the end of the log that an operator chooses.
 	"take a snapshot 1, shrink the ISR 2, write 0, write 0, write 0, catch up 1, evict 0, get the metadata 2, fetch 2, " +
 		"restore a follower 1, force a recovery 1, write 1, write 1, write 1, catch up 2, catch up 2",
+	// An empty log starts above the end of a restored leader's log.
+	"take a snapshot 0, shrink the ISR 2, write 0, write 0, catch up 1, evict 0, get the metadata 2, fetch 2, restore the leader 0, " +
+		"write 0, write 0, write 0, write 0, catch up 2, catch up 2, elect 2, catch up 0",
+	// An operator chooses the replica whose records a restored leader has evicted past.
+	"take a snapshot 0, write 0, write 0, catch up 1, catch up 2, catch up 2, restore the leader 0, write 0, write 0, write 0, " +
+		"write 0, catch up 1, catch up 1, evict 0, force a recovery 2, catch up 0, elect 0, catch up 2",
 }
 
 func (m *model) play(opening string) {
@@ -248,8 +257,12 @@ func (m *model) follow(x *replica) {
 
 // restart is a crash, after which the stored high watermark may be old.
 func (m *model) restart(x *replica) {
+	ranUntil := kafka.Timestamp(1) // All appends have the time 0, so only 0 is evidence of a restore.
+	if m.wasRestored {
+		ranUntil = 0
+	}
 	x.high = x.start + kafka.Offset(m.rng.Int64N(int64(x.high-x.start)+1))
-	x.origin, x.reapCount, x.blind, x.inFlight, x.divergences = follower.Origin{}, 0, isr.BlindStart(1), nil, nil
+	x.origin, x.reapCount, x.blind, x.inFlight, x.divergences = follower.Origin{}, 0, isr.BlindStart(ranUntil), nil, nil
 	x.isOffline, x.isCandidate, x.reported = false, false, kafka.NoOffset
 	if x == m.leader {
 		m.lead(x)
@@ -359,7 +372,7 @@ func (m *model) raiseStart(evicts bool) {
 	}
 	l.raiseStart(to)
 	for _, p := range m.records {
-		if p.offset < l.start {
+		if p.offset < l.start && !p.isMissing {
 			p.isEvicted, p.isDeleted = p.isEvicted || evicts, p.isDeleted || !evicts
 		}
 	}
@@ -466,7 +479,7 @@ func (m *model) apply(x *replica, r response, hasRewound bool) {
 		x.origin = step.Origin
 	}
 	switch step.Action {
-	case follower.Ignore, follower.Refuse, follower.RefuseTruncation:
+	case follower.Ignore, follower.Refuse:
 		return
 	case follower.ReportLoss:
 		if x.mayBeElected() && !x.isShort {
@@ -641,6 +654,7 @@ func TestModel_RefutesMutants(t *testing.T) {
 		"a ledger never predates a recovery":       misled(func(f *facts, _ *answer) { f.Origin.LedgerEpoch = f.Epoch }),
 		"an electable replica empties its log":     replaced(follower.ReportLoss, follower.Recopy),
 		"what a blind leader lacks is not saved":   replaced(follower.SetAside, follower.Truncate),
+		"a restored leader's start is trusted":     misled(func(f *facts, r *answer) { f.LastAppend, r.Blind.RanUntil = 0, 1 }),
 		"a log below the leader's start stays":     replaced(follower.Restart, follower.Refuse),
 		"no log is rewound":                        replaced(follower.Rewind, follower.Refuse),
 		"the leader tells the ELR to copy anew":    misledLeader(func(x *follower.Fetch) { x.IsInELR = false }),

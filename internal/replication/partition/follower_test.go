@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -321,8 +320,8 @@ func TestFollower_KeepsItsLog(t *testing.T) {
 	}
 	idle.answer.Diverging = &partition.EpochEnd{Epoch: 1, End: 1}
 	err := idle.arrive()
-	if _, ok := errors.AsType[*follower.NotDivergingError](err); !ok {
-		t.Errorf("a divergence at the log end: %v, want a NotDivergingError", err)
+	if !errors.Is(err, partition.ErrUnfit) {
+		t.Errorf("a divergence at the log end: %v, want ErrUnfit", err)
 	}
 	failure := errors.New("failed")
 	b.Failed(failure)

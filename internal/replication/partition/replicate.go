@@ -63,6 +63,9 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 		f.Origin = p.mu.reaping.origin
 	}
 	p.mu.Unlock()
+	if r.Blind.Exists() && f.Start < r.LogStart && !r.NoWait { // This reads a file. With NoWait, such a step is decided again.
+		f.LastAppend = p.log.Ages().LastAppend()
+	}
 	p.planted.bendFacts(&f, r)
 	f.LacksDates = p.lacksDates(r)
 	return p.planted.bendStep(follower.Decide(&f, &r.Response))
@@ -89,8 +92,6 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		p.mu.Lock()
 		p.failLocked(step.Err)
 		p.mu.Unlock()
-		fallthrough
-	case follower.RefuseTruncation:
 		return fmt.Errorf("%s-%d: %w", p.Topic(), p.id.Partition, step.Err)
 	case follower.Append:
 		return p.appendResponse(step, r, a)
@@ -267,8 +268,7 @@ func (p *Partition) lacksDates(r *Replicated) bool {
 	return err == nil && p.log.Ages().MustStore(r.Dates, h.MaxTimestamp, p.outward.appendTime(p.clock.Now()))
 }
 
-// receivedKeep is how many headers are kept room for between two answers: there may
-// be many partitions.
+// receivedKeep is how many headers are kept room for between two answers: there may be many partitions.
 const receivedKeep = 64
 
 func (p *Partition) forgetReceived() {

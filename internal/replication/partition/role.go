@@ -324,8 +324,7 @@ func (p *Partition) failLocked(err error) {
 	}
 }
 
-// forgiveLocked brings a replica back that was asked to cut what is committed, where
-// nobody asks for that any more or an operator has allowed it. Its log is whole.
+// forgiveLocked clears a follower.DivergedError, once the replica leads or an operator has forced a recovery.
 func (p *Partition) forgiveLocked() {
 	if isDiverged(p.mu.failed) {
 		p.mu.failed = nil
@@ -333,13 +332,11 @@ func (p *Partition) forgiveLocked() {
 }
 
 func isDiverged(err error) bool {
-	_, ok := errors.AsType[*follower.DivergedBelowHighWatermarkError](err)
+	_, ok := errors.AsType[*follower.DivergedError](err)
 	return ok
 }
 
-// Err is why this replica takes nothing any more: a
-// *follower.DivergedBelowHighWatermarkError, a failure of its log or of its data directory;
-// nil while it does.
+// Err is why this replica takes no records, or nil: a *follower.DivergedError, or a failure of its log or data directory.
 func (p *Partition) Err() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

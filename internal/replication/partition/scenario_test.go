@@ -486,7 +486,7 @@ func TestScenario_LeaderLacksWhatIsCommitted(t *testing.T) {
 	for i := range 2 {
 		b.Follow(partition.Following{Epoch: c.epoch, Leader: 1})
 		err := b.askOf(empty, b.epoch).arrive()
-		diverged, ok := errors.AsType[*follower.DivergedBelowHighWatermarkError](err)
+		diverged, ok := errors.AsType[*follower.DivergedError](err)
 		if !ok || diverged.HighWatermark < 2 || diverged.Cut != 0 {
 			t.Fatalf("start %d: %v", i, err)
 		}

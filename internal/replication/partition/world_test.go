@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/replication/follower"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/tests/harness/sizetest"
@@ -207,9 +206,8 @@ func (w *chaos) arrive(f fetching) {
 	w.note("%s takes the answer at %d: %v, log end %d", f.n.name, f.asked.From, err, f.n.Log().End())
 	_, code := errors.AsType[kafka.ErrorCode](err)
 	// Two answers to one question may come: the second has nothing to cut.
-	_, nothing := errors.AsType[*follower.NotDivergingError](err)
 	late := f.answer.Diverging != nil && errors.Is(err, partition.ErrUnfit)
-	if err != nil && !code && !nothing && !late {
+	if err != nil && !code && !late {
 		w.t.Errorf("%s: %v", f.n.name, err)
 	}
 }

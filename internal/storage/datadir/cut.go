@@ -36,7 +36,13 @@ func (d *Dir) Cut(l *log.Log, to kafka.Offset) error {
 // Restart empties an open log and lets it begin at start, which is above its end.
 // Otherwise it is as Cut.
 func (d *Dir) Restart(l *log.Log, start kafka.Offset) error {
-	return d.beginAnew(l, start, l.TruncatePrefix)
+	from, to := l.Start(), l.End()
+	err := d.beginAnew(l, start, l.TruncatePrefix)
+	if err == nil && from < to {
+		d.o.Log.Warn("this replica ended below the partition's local log start, so its records were removed without a comparison",
+			"topic", l.Topic(), "partition", l.Key().Partition, "from", from, "to", to, "start", start)
+	}
+	return err
 }
 
 // restartBelow is the same for a start that is below the log's.
