@@ -26,6 +26,7 @@ func TestRelease_Opens(t *testing.T) {
 		{"0.4.0", 28},
 		{"0.5.0", 28},
 		{"0.6.0", 32},
+		{"0.7.0", 34},
 	} {
 		t.Run(release.version, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
@@ -36,6 +37,9 @@ func TestRelease_Opens(t *testing.T) {
 				checkSample(t, c)
 				if release.level >= int(meta.LevelSchemaChecks) {
 					checkTopicSettings(t, c)
+				}
+				if release.level >= int(meta.LevelEmptyTopics) {
+					checkEmptyTopic(t, c)
 				}
 				continueSample(t, c)
 			})
@@ -87,6 +91,12 @@ func checkTopicSettings(t *testing.T, c fixture.ArchiveCluster) {
 	isRemoved := func(c kadm.Config) bool { return c.Key == "holdfast.removed.retention.groups" }
 	if err != nil || !slices.ContainsFunc(described[0].Configs, isRemoved) {
 		t.Errorf("the removed retention.groups of audit is not in force (%v)", err)
+	}
+}
+
+func checkEmptyTopic(t *testing.T, c fixture.ArchiveCluster) {
+	if deleted := c.Metadata().DeletedTopics(); len(deleted) != 1 || !deleted[0].Deleted.Empty {
+		t.Errorf("the deleted topics are %+v, want one that is marked as empty", deleted)
 	}
 }
 

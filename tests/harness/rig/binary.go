@@ -81,7 +81,7 @@ func FaultyBinary(tb testing.TB) string {
 // The versions that clusters run when they meet the one under test: the first release, and the last.
 const (
 	FirstRelease = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3" // 0.1.0
-	LastRelease  = "0a95691647c32d68871b5a1629b1edde0e988d67" // 0.6.0
+	LastRelease  = SchemaChecksRelease
 )
 
 // BeforeReleases is a build without a version number, the last one whose newest feature level is 3.
@@ -113,6 +113,9 @@ const TieringRelease = "d3d4a66225a5e385ca2fe6943aa9a0b0b850eea1"
 
 // BeforeBrokerTLS is release 0.5.0, whose newest feature level is 28. Its brokers encrypt only with the legacy channel.
 const BeforeBrokerTLS = "d6b04590524ad0267ef2658482547bc2d904de88"
+
+// SchemaChecksRelease is release 0.6.0, whose newest feature level is 32.
+const SchemaChecksRelease = "8164b78b3d6a74818392d4b3a0cb28e0449f0c56"
 
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
 // its source never changes.

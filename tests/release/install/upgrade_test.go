@@ -34,6 +34,7 @@ func TestPackageUpgradesCluster(t *testing.T) {
 		{version: "0.3.0", commit: rig.SchemasRelease, level: 24, hasBackups: true},
 		{version: "0.4.0", commit: rig.TieringRelease, level: 28, hasBackups: true, hasTiering: true},
 		{version: "0.5.0", commit: rig.BeforeBrokerTLS, level: 28, hasBackups: true, hasTiering: true},
+		{version: "0.6.0", commit: rig.SchemaChecksRelease, level: 32, hasBackups: true, hasTiering: true},
 	} {
 		t.Run(old.commit[:8], func(t *testing.T) { upgradeCluster(t, old) })
 	}

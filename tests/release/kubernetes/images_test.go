@@ -25,8 +25,8 @@ import (
 
 // The upgrade starts from this release.
 const (
-	oldVersion = "0.5.0"
-	oldCommit  = rig.BeforeBrokerTLS
+	oldVersion = "0.6.0"
+	oldCommit  = rig.SchemaChecksRelease
 )
 
 // The node has no registry, and imports these images from files.

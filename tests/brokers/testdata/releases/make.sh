@@ -90,6 +90,11 @@ seq 0 2 | "$holdfast" produce audit
 sleep 2
 "$holdfast" topic alter audit --delete retention.groups </dev/null
 
+# The controller marks a deleted topic that never had a record as empty.
+"$holdfast" topic create unused -p 1
+"$holdfast" topic delete unused --yes
+sleep 30
+
 # A clean shutdown writes all of the above to the segments.
 kill "$broker"
 wait "$broker"
