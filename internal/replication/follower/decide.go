@@ -24,7 +24,7 @@ import (
 //	3   a push                                                                             Append or Ignore, see decidePush
 //	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
 //	5   a log without any epoch starts above the leader's log start, and there was a
-//	    forced recovery, or the leader has a blind spot and this replica is not electable  Reopen
+//	    forced recovery, or Blind is set and the replica is neither matched nor electable  Reopen
 //	6   a restored leader has trimmed or evicted past this log, see isUncomparable         GoOffline
 //	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
 //	8   any other OFFSET_OUT_OF_RANGE                                                      Refuse
@@ -56,8 +56,8 @@ func Decide(f *Facts, r *Response) Step {
 		return Step{Action: Ignore, Err: r.Code}
 	// Case 5. The leader may have written other records below this log's start, and there is no epoch to compare.
 	case f.LastEpoch == kafka.NoLeaderEpoch && f.Start > r.LogStart && !f.HasRewound &&
-		(f.predatesRecovery() || r.Blind.Exists() && !f.IsElectable):
-		return Step{Action: Reopen, To: r.LogStart}
+		(f.predatesRecovery() || r.Blind.Exists() && !f.IsElectable && !f.HasMatched):
+		return Step{Action: Reopen, To: r.LogStart, KeepsProducers: !f.predatesRecovery()}
 	case f.isUncomparable(r): // Case 6.
 		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true}}
 	case r.Code == kafka.ErrOffsetOutOfRange && r.LogStart > f.End: // Case 7. All records here were deleted or evicted.
@@ -107,7 +107,7 @@ func (f *Facts) decideRecords(r *Response) Step {
 	first, err := record.ParseHeader(r.Records)
 	endsInside := err == nil && first.BaseOffset < f.End && f.End < first.End()
 	if endsInside && !first.IsFiller() && f.Start == f.End { // Case 15. DeleteRecords has put the leader's log start there.
-		return Step{Action: Rewind, To: first.BaseOffset, BatchSize: min(len(r.Records), first.Size())}
+		return Step{Action: Rewind, To: first.BaseOffset, BatchSize: min(len(r.Records), first.Size()), KeepsProducers: true}
 	}
 	step := Step{Action: Append, To: min(r.LogStart, r.HighWatermark), Clips: endsInside && first.IsFiller()}
 	if r.Told.SupersedeEnd > 0 || f.End < f.SupersedeEnd { // Compaction matters.
@@ -159,6 +159,7 @@ type Step struct {
 	Origin Origin // Origin replaces Facts.Origin, unless it is zero.
 
 	BatchSize            int          // Rewind: the size of the first batch, which is the only one to take.
+	KeepsProducers       bool         // Reopen and Rewind: the producer state below To stays.
 	SupersedeEnd, Reaped kafka.Offset // Append: the compaction ledger is first raised to these.
 	Clips                bool         // Append: the first batch is a filler, whose part below the log end is dropped.
 	storesFirst          bool
@@ -180,7 +181,7 @@ const (
 	Recopy                   // Empty the log, after a copy is saved that stays until the replica is in sync.
 	Restart                  // Empty the log without a copy, and continue at To, which is above its end.
 	Reopen                   // Let the empty log continue at To, which is below its start.
-	Rewind                   // Like Reopen, after the first batch is verified. The producer state stays.
+	Rewind                   // Like Reopen, after the first batch is verified.
 )
 
 // Truncates reports whether the action removes records from the end of the log. Restart removes them from its start.
@@ -205,7 +206,7 @@ type Facts struct {
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch
 	Start, End, HighWatermark     kafka.Offset
-	LastAppend                    kafka.Timestamp // It is set only if the leader has a blind spot and a higher log start.
+	LastAppend                    kafka.Timestamp // It is 0 after a truncation, and where case 6 cannot apply.
 	Cleaned, SupersedeEnd, Reaped kafka.Offset    // Below these, keys are unique, values were replaced, and tombstones were removed.
 	Origin                        Origin
 }
@@ -251,7 +252,7 @@ type DivergedError struct {
 // Error says which records are at stake.
 func (e *DivergedError) Error() string {
 	if e.IsUncompared {
-		return fmt.Sprintf("follow: the leader was restored from a copy, and may never have had the records from offset %d on", e.Cut)
+		return fmt.Sprintf("follow: the leader seems to run on a copy, and may never have had the records from offset %d on", e.Cut)
 	}
 	return fmt.Sprintf("follow: the leader's epoch %d ends at %d, which asks for a cut to %d, below the high watermark %d: "+
 		"committed records would be lost", e.Leader.Epoch, e.Leader.End, e.Cut, e.HighWatermark)

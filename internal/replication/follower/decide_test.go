@@ -88,6 +88,7 @@ func TestDecide_EveryCase(t *testing.T) {
 		{"an empty log above a recovery", func(x *exchange) { x.empty(); x.forced(3, 1); x.r.LogStart = 3 }, follower.Reopen, 3, true},
 		{"the same below what it allows", func(x *exchange) { x.empty(); x.forced(3, 8); x.r.LogStart = 3 }, follower.Reopen, 3, true},
 		{"an empty log above a blind leader's start", func(x *exchange) { x.empty(); x.r.Blind.Below = 5 }, follower.Reopen, 0, true},
+		{"a matched one", func(x *exchange) { x.empty(); x.r.Blind.Below, x.f.HasMatched = 5, true }, follower.Append, 0, false},
 		{"an electable one", func(x *exchange) { x.empty(); x.r.Blind.Below, x.f.IsElectable = 5, true }, follower.Append, 0, false},
 		{"an empty log after a rewind", func(x *exchange) { x.empty(); x.forced(3, 1); x.f.HasRewound = true }, follower.Append, 0, false},
 		{"below the log start", func(x *exchange) { x.r.Code, x.r.LogStart = kafka.ErrOffsetOutOfRange, 9 }, follower.Restart, 9, true},

@@ -233,7 +233,7 @@ func TestFollower_SurrendersToAnOldLeader(t *testing.T) {
 }
 
 // B has deleted what the chosen replica still has, and more: its log starts above that
-// one's end. It begins anew there.
+// one's end. It is emptied, and then copies the chosen log from its start.
 func TestFollower_SurrendersBelowItsLogStart(t *testing.T) {
 	c := newCluster(t, "ABC", 2)
 	a, b, late := c.nodes[0], c.nodes[1], c.nodes[2]
@@ -264,10 +264,10 @@ func TestFollower_SurrendersBelowItsLogStart(t *testing.T) {
 	c.setISR(late, b)
 	late.produce("new")
 	c.catchUp(b)
-	b.wantHolds("new@2")
+	b.wantHolds("x@1 new@2")
 	b.powerCut()
 	b.start()
-	b.wantHolds("new@2")
+	b.wantHolds("x@1 new@2")
 }
 
 // B is empty, and starts above the end of the chosen replica, which then writes other records there.
@@ -293,8 +293,8 @@ func TestFollower_ReopensAnEmptyLogAfterAForcedRecovery(t *testing.T) {
 	late.produce("new")
 	late.produce("newer")
 	b.fetch()
-	if o := b.Offsets(); o.LogStart != 1 || o.LogEnd != 1 || o.HighWatermark != 1 || o.Durable != 1 {
-		t.Errorf("offsets = %+v, want all of them at 1", o)
+	if o := b.Offsets(); o.LogStart != 0 || o.LogEnd != 0 || o.HighWatermark != 0 || o.Durable != 0 {
+		t.Errorf("offsets = %+v, want all of them at the leader's log start, 0", o)
 	}
 	b.powerCut()
 	b.start()
@@ -302,7 +302,29 @@ func TestFollower_ReopensAnEmptyLogAfterAForcedRecovery(t *testing.T) {
 		t.Errorf("after a restart, B reports a loss below %d", high)
 	}
 	c.catchUp(b)
-	b.wantHolds("new@2 newer@2")
+	b.wantHolds("x@1 new@2 newer@2")
+}
+
+func TestFollower_KeepsItsProducersWhenItReopensForABlindLeader(t *testing.T) {
+	c := newCluster(t, "AB", 1)
+	a, b := c.nodes[0], c.nodes[1]
+	c.elect(a, a)
+	a.produceAs(&record.Producer{ID: 7}, "x")
+	a.produce("y")
+	a.flush()
+	if _, code := a.DeleteRecords(2); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	f := b.ask()
+	f.answer.Producers = a.Log().ProducersBelow(2)
+	c.must(f.arrive())
+	c.elect(a, a)
+	f = b.ask()
+	f.answer.LogStart, f.answer.Blind = 1, isr.BlindSpot{Below: c.epoch}
+	c.must(f.arrive())
+	if start, producers := b.Log().Start(), b.Log().ProducersBelow(1); start != 1 || len(producers) == 0 {
+		t.Errorf("the log starts at %d with the producer state %x, want 1 and that of producer 7", start, producers)
+	}
 }
 
 // A caller that must not wait gets a truncation back. A divergence that names nothing, and any response to a failed

@@ -55,8 +55,7 @@ func (p *Partition) ReadForFollower(r FollowerRead) (result FollowerResult) {
 	return result
 }
 
-// readAsReplica answers a follower: to the end of the log, durable or not, so that
-// its transfer and the flush here overlap.
+// readAsReplica answers a follower: to the end of the log, durable or not, so that its transfer and the flush here overlap.
 func (p *Partition) readAsReplica(r FollowerRead) FollowerResult {
 	var a after
 	now := p.clock.Now()
@@ -98,15 +97,13 @@ func (p *Partition) readAsReplica(r FollowerRead) FollowerResult {
 	return result
 }
 
-// matchLocked compares a follower's position with the log, and notes it where it
-// matches.
+// matchLocked compares a follower's position with the log, and notes it where it matches.
 func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result FollowerResult) {
 	result.Code = p.checkReplicaLocked(r.Replica, r.CurrentEpoch)
 	switch {
 	case result.Code != kafka.ErrNone:
 	case r.From < p.log.Start():
-		// Before any comparison: of what was deleted nothing is known any more, and
-		// the follower begins anew where the log starts.
+		// Before any comparison: of what was deleted nothing is known any more, and the follower begins anew where the log starts.
 		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r.ReadRequest)
 	default:
 		end, diverges := isr.Diverges(history{p.log}, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From})
@@ -137,8 +134,7 @@ type sentTo struct {
 	from    kafka.Offset
 }
 
-// readForReplica serves a follower's fetch up to the log end offset, and records the offset from which records were
-// sent.
+// readForReplica serves a follower's fetch up to the log end offset, and records the offset from which records were sent.
 func (p *Partition) readForReplica(r FollowerRead, result FollowerResult) FollowerResult {
 	read := p.log.Read
 	if r.Again {

@@ -62,8 +62,9 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 	if p.mu.reaping != nil {
 		f.Origin = p.mu.reaping.origin
 	}
+	isCut := p.mu.lastCut != nil && p.mu.lastCut.Epoch == f.Epoch // A truncation loses the time of the last append.
 	p.mu.Unlock()
-	if r.Blind.Exists() && f.Start < r.LogStart && !r.NoWait { // This reads a file. With NoWait, such a step is decided again.
+	if r.Blind.Exists() && f.Start < r.LogStart && !isCut && !r.NoWait { // This reads a file. With NoWait, the step is decided again.
 		f.LastAppend = p.log.Ages().LastAppend()
 	}
 	p.planted.bendFacts(&f, r)
@@ -79,6 +80,11 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		p.mu.Lock()
 		p.tombstonesLocked().origin = step.Origin
 		p.mu.Unlock()
+	}
+	if step.KeepsProducers {
+		if err := p.log.InheritProducers(p.log.ProducersBelow(step.To), step.To); err != nil {
+			return p.unfit(r.From, err)
+		}
 	}
 	switch step.Action {
 	case follower.Ignore:
@@ -102,9 +108,6 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 	case follower.Rewind:
 		r.Records = r.Records[:step.BatchSize]
 		if err := record.Verify(r.Records); err != nil {
-			return p.unfit(r.From, err)
-		}
-		if err := p.log.InheritProducers(p.log.ProducersBelow(step.To), step.To); err != nil {
 			return p.unfit(r.From, err)
 		}
 		if err := p.remove(step, r, a); err != nil {
