@@ -14,11 +14,32 @@ const (
 	encryptedWords   = "Holdfast encrypts replication"
 	cloudWords       = "a simulated cloud volume for each broker"
 	notLevelledWords = "Kafka had not levelled off"
+	asAboveWords     = "as above, but "
 	// headlineSeconds is the shortest round whose result may be a headline of the README.
 	headlineSeconds = 30
 )
 
-var roundSeconds = regexp.MustCompile(`rounds of (\d+) s`)
+var (
+	roundSeconds = regexp.MustCompile(`rounds of (\d+) s`)
+	roundsWords  = regexp.MustCompile(`\d+( to \d+)? rounds( of [\d.]+ s)?`)
+)
+
+// shortenConditions names only the rounds if nothing else differs from the conditions above.
+func shortenConditions(above, conditions string) string {
+	short := asAboveWords + roundsWords.FindString(conditions) + "."
+	if expandConditions(above, short) == conditions {
+		return short
+	}
+	return conditions
+}
+
+// expandConditions reverses shortenConditions.
+func expandConditions(above, text string) string {
+	if rounds, isShort := strings.CutPrefix(text, asAboveWords); isShort {
+		return roundsWords.ReplaceAllLiteralString(above, strings.TrimSuffix(rounds, "."))
+	}
+	return text
+}
 
 // conditions describes the network, the disk and the rounds with which this run has measured a benchmark.
 func (r *report) conditions(row row) string {

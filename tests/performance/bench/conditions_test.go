@@ -44,3 +44,16 @@ func TestInSync_NeedsEveryBrokerAndReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestConditions_AreShortenedOnlyIfTheRoundsAloneDiffer(t *testing.T) {
+	const above = "one disk; 3 rounds of 2.5 s. Kafka had levelled off."
+	for conditions, want := range map[string]string{
+		"one disk; 2 to 3 rounds of 30 s. Kafka had levelled off.": "as above, but 2 to 3 rounds of 30 s.",
+		"one disk; 3 rounds. Kafka had levelled off.":              "as above, but 3 rounds.",
+		"a cloud volume; 3 rounds. Kafka had levelled off.":        "a cloud volume; 3 rounds. Kafka had levelled off.",
+	} {
+		if got := shortenConditions(above, conditions); got != want || expandConditions(above, got) != conditions {
+			t.Errorf("%q is shortened to %q, and read as %q; want %q", conditions, got, expandConditions(above, got), want)
+		}
+	}
+}

@@ -63,7 +63,7 @@ func readSection(text string) section {
 	var conditions string
 	for text := range strings.SplitSeq(text, "\n") {
 		if rest, ok := strings.CutPrefix(text, conditionsPrefix); ok {
-			conditions = rest
+			conditions = expandConditions(conditions, rest)
 		}
 		if m := runLine.FindStringSubmatch(text); m != nil {
 			for name := range strings.SplitSeq(m[1], ", ") {
@@ -118,8 +118,10 @@ func (s section) text(brokers int) string {
 			for _, name := range runs.of[run] {
 				conditions.add(s[name].conditions, name)
 			}
+			above := ""
 			for _, text := range conditions.keys {
-				lines = slices.Concat(lines, []string{conditionsPrefix + text, ""}, s.tables(brokers, conditions.of[text]))
+				paragraph := []string{conditionsPrefix + shortenConditions(above, text), ""}
+				lines, above = slices.Concat(lines, paragraph, s.tables(brokers, conditions.of[text])), text
 			}
 			lines = append(lines, descriptions(runs.of[run])...)
 			lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run), "")
