@@ -92,7 +92,7 @@ func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step 
 	case f.HasMatched:
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, and has matched before", leader.Epoch, leader.End)}
 	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 10. A truncation would only repeat the same fetch.
-		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, but nothing is to be cut", leader.Epoch, leader.End)}
+		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, with nothing to cut", leader.Epoch, leader.End)}
 	case to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut): // Case 11.
 		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark}}
 	case f.predatesRecovery(): // Case 12. The high watermark here may be old, so any record may be committed.

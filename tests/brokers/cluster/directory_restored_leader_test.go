@@ -68,7 +68,7 @@ func TestRestored_AFollowerBelowTheLogStartKeepsItsRecords(t *testing.T) {
 				if c := late.Check("diverged"); !strings.Contains(c.Reason, "orders-0 from offset 0, which cannot be compared") {
 					t.Errorf("health says %+v", c)
 				}
-				late.Stop()
+				f.Must(late.Stop())
 				if got := len(late.Pairs("orders-0")); got != 11 {
 					t.Errorf("the follower has %d records, want 11", got)
 				}
