@@ -85,6 +85,8 @@ const (
 const (
 	atOnce = time.Nanosecond
 	soon   = 8 * time.Second
+	// afterProbes is for a fault that only a probe may meet. A broker probes one link a second, and a link is broken after 4 s.
+	afterProbes = 16 * time.Second
 	// untilDemoted is long enough for all of the controller's reactions to broken peer links.
 	untilDemoted = 20 * time.Second
 )
@@ -102,8 +104,8 @@ func faults() []fault {
 		{name: "hanging-disk", strike: hangDisk},
 		{name: "isolation", noticed: soon, strike: isolate},
 		{name: "cut-link", noticed: soon, survived: true, longest: untilDemoted, strike: cutLink},
-		{name: "firewall", noticed: soon, survived: true, longest: untilDemoted, strike: refuseDials},
-		{name: "large-packets", noticed: soon, survived: true, longest: untilDemoted, strike: loseLargePackets},
+		{name: "firewall", noticed: afterProbes, survived: true, longest: untilDemoted, strike: refuseDials},
+		{name: "large-packets", noticed: afterProbes, survived: true, longest: untilDemoted, strike: loseLargePackets},
 		{name: "late-metadata", strike: delayMetadata},
 		{name: "resets", strike: resetConnections},
 		{name: "failing-dns", longest: untilDemoted, strike: failDNS},
