@@ -278,7 +278,9 @@ func TestAPauseLosesNothingAndIsNamed(t *testing.T) {
 	w := s.start(true)
 	s.awaitMore(w)
 	refusal := s.refuse(kmsg.Produce, kerr.NotEnoughReplicas)
-	polling.Within(forever).Every(10*time.Millisecond).Until(t, "writes pause", func() bool { return refusal.Hits() > 1 })
+	polling.Within(forever).Every(10*time.Millisecond).Until(t, "writes pause", func() bool {
+		return refusal.Hits() > 1 && w.Progress().LongestPause >= time.Millisecond
+	})
 	paused := w.Progress().LongestPause.Milliseconds()
 	refusal.Remove()
 	must(t, s.MoveTopicPartition("t", 0, 1-s.LeaderFor("t", 0)))
