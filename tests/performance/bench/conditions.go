@@ -50,7 +50,7 @@ func (r *report) conditions(row row) string {
 	if r.f.brokers == 1 {
 		parts = parts[1:]
 	}
-	return strings.Join(append(parts, r.rounds(row)), "; ") + "." + r.f.warmed
+	return strings.Join(append(parts, "TCP Reno", r.rounds(row)), "; ") + "." + r.f.warmed
 }
 
 // rounds says how often and how long the published systems were measured. An interrupted run has unequal counts.

@@ -57,6 +57,11 @@ func isolate() error {
 			return fmt.Errorf("ip %s: %w: %s", args, err, out)
 		}
 	}
+	// A new namespace inherits the machine's congestion control. BBR paces packets even on one machine, which then decides
+	// the cost of a fetch. Every kernel offers Reno, which does not pace, like Linux's default CUBIC.
+	if err := os.WriteFile("/proc/sys/net/ipv4/tcp_congestion_control", []byte("reno"), 0); err != nil {
+		return fmt.Errorf("choose the congestion control of the benchmark's network namespace: %w", err)
+	}
 	return unix.Exec(self, os.Args, append(os.Environ(), isolatedVariable+"=1"))
 }
 
