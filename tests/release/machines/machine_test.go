@@ -30,6 +30,8 @@ const kernelOptions = "root=/dev/nvme0n1 rootwait rw console=ttyS0 loglevel=6 pa
 	" SYSTEMD_LOG_SECCOMP=1" +
 	// The clock is slow, because the kernel takes the host's time stamp counter for one of 15 GHz, and has no other timer to compare.
 	" tsc_early_khz=15000000 tsc=reliable nohpet pmtmr=0 no_timer_check" +
+	// With more requests in flight, QEMU 7.2's NVMe device can miss one on a busy host, and the machine then hangs.
+	" nvme.io_queue_depth=2" +
 	// These options make emulation cheaper.
 	" mitigations=off cryptomgr.notests norandmaps init_on_alloc=0"
 
