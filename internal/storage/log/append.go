@@ -232,7 +232,7 @@ func (l *Log) noteLocked(s *Segment, at int64, data []byte, headers []record.Hea
 		gap = gap || h.IsGap()
 		s.noteBatch(h, at, int64(c.IndexIntervalBytes))
 		l.mu.recent.add(h.BaseOffset, s.base, at)
-		l.mu.epochs, _ = l.mu.epochs.Assign(h.LeaderEpoch, h.BaseOffset)
+		l.assignEpochLocked(h.LeaderEpoch, h.BaseOffset)
 		if h.Attributes.Transactional() {
 			batch := data[at-from:][:h.Size()]
 			s.noteTransactional(h, batch)

@@ -115,7 +115,7 @@ func (l *Log) capture() snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mu.changed = false
-	p := snapshot{end: l.mu.end, active: l.activeLocked(), epochs: l.mu.epochs, given: l.mu.given}
+	p := snapshot{end: l.mu.end, active: l.activeLocked(), epochs: l.mu.epochHistory, given: l.mu.given}
 	for _, s := range l.mu.segments {
 		if s.closed && !s.sealed {
 			p.closed = append(p.closed, s)

@@ -124,6 +124,7 @@
 //	tier.go        eviction, and what else differs for the log of a tiered partition
 //	age.go         how old a segment is, here and on the replicas that copy it
 //	appended.go    when the last record was appended, also after a crash
+//	epoch_history.go  the leader epochs below the log start
 //	truncate.go    TruncateSuffix
 //	restart.go     TruncatePrefix, RestartBelow
 //	reopen.go      the segment that a cut ends in

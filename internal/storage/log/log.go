@@ -207,10 +207,12 @@ type Log struct {
 		segments   []*Segment // ascending, never empty; replaced, never changed in place
 		start, end kafka.Offset
 		size       int64
-		epochs     logfile.Epochs
+		epochs     logfile.Epochs // from the log start on
 		given      logfile.Waivers
 		copied     []Dates // as they are stored; see Ages.Store
 		table      *producer.Table
+		// epochHistory has the same epochs, and some from below the log start.
+		epochHistory logfile.Epochs
 		// counted is this log's part of producerBytes, and dropped how many producers were forgotten since the table was last encoded.
 		counted   int64
 		dropped   int
@@ -372,7 +374,7 @@ func (l *Log) AssignEpoch(epoch kafka.LeaderEpoch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	invariant.Check(epoch >= l.mu.epochs.Latest(), "%s: epoch %d after %d", l.dir, epoch, l.mu.epochs.Latest())
-	l.mu.epochs, _ = l.mu.epochs.Assign(epoch, l.mu.end)
+	l.assignEpochLocked(epoch, l.mu.end)
 	if l.mu.end > 0 {
 		l.changedLocked()
 	}

@@ -407,7 +407,7 @@ func (l *Log) recoverEpochs(v *survey, r *Report) error {
 	if n := len(stored); n > 0 && stored[n-1].Start == v.end && stored[n-1].Epoch > all.Latest() {
 		all, _ = all.Assign(stored[n-1].Epoch, v.end)
 	}
-	l.mu.epochs = all.CutPrefix(v.bounds.Start)
+	l.mu.epochs, l.mu.epochHistory = all.CutPrefix(v.bounds.Start), all
 	if v.bounds.Cutting && len(l.mu.epochs) > 0 {
 		// The cut that a crash interrupted may have lowered the start to the base of
 		// the batch that it was inside of.

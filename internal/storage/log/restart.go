@@ -96,6 +96,9 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	if err := l.markDirty(0); err != nil {
 		return err
 	}
+	if err := l.removeEpochs(); err != nil { // After a crash, its last epoch would seem to reach up to the new start.
+		return err
+	}
 	table, err := l.storeBoundsAndTable(allowed, b)
 	if err != nil {
 		return err
@@ -107,7 +110,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	l.mu.Lock()
 	gone := l.exchangeLocked(0, len(l.mu.segments), next)
 	l.mu.start, l.mu.end = to, to
-	l.mu.epochs, l.mu.windows = nil, nil
+	l.mu.epochs, l.mu.epochHistory, l.mu.windows = nil, nil, nil
 	l.transactions.installLocked(table, nil)
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(0)

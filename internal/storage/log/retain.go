@@ -168,12 +168,21 @@ func (l *Log) dropPrefix(allowed permit.Permit, n int, now kafka.Timestamp) erro
 // storeStart is the first half of dropPrefix. After an error the log is as it was.
 func (l *Log) storeStart(allowed permit.Permit) error {
 	if start := max(l.Start(), allowed.To); start > l.disk.bounds.Start {
-		if err := l.syncWindowFor(start); err != nil {
-			return err
-		}
-		if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
-			return l.broken(err)
-		}
+		return l.storeRaisedStart(start)
+	}
+	return nil
+}
+
+// storeRaisedStart stores a higher log start, after what must outlast the records below it.
+func (l *Log) storeRaisedStart(start kafka.Offset) error {
+	if err := l.syncWindowFor(start); err != nil {
+		return err
+	}
+	if err := l.storeEpochHistory(); err != nil {
+		return l.broken(err)
+	}
+	if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {
+		return l.broken(err)
 	}
 	return nil
 }
@@ -197,6 +206,7 @@ func (l *Log) takeOut(allowed permit.Permit, n int, now kafka.Timestamp) error {
 func (l *Log) raiseStartLocked(start kafka.Offset) {
 	l.mu.start = max(l.mu.start, start)
 	l.mu.epochs = l.mu.epochs.CutPrefix(l.mu.start)
+	l.mu.epochHistory = l.mu.epochHistory.KeepBelow(l.mu.start, epochsBelowStart)
 	l.changedLocked()
 }
 
@@ -229,11 +239,8 @@ func (l *Log) SetStart(to kafka.Offset) error {
 	if _, err := l.grant(permit.StartRaised, start, to); err != nil {
 		return err
 	}
-	if err := l.syncWindowFor(to); err != nil {
+	if err := l.storeRaisedStart(to); err != nil {
 		return err
-	}
-	if err := l.storeBounds(logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}); err != nil {
-		return l.broken(err)
 	}
 	l.mu.Lock()
 	l.raiseStartLocked(to)

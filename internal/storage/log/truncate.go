@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"path"
 	"slices"
 
 	"holdfast/internal/platform/vfs"
@@ -32,7 +31,7 @@ func (l *Log) TruncateSuffix(to kafka.Offset) error {
 	l.mu.Lock()
 	start, end := l.mu.start, l.mu.end
 	if to >= end {
-		l.mu.epochs = l.mu.epochs.CutSuffix(to)
+		l.cutEpochsLocked(to)
 		l.changedLocked()
 	}
 	segments := l.mu.segments
@@ -141,13 +140,7 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 // note, because the older one has a recovery point above the truncation. The new note matches no index file, so that
 // recovery reads the active segment.
 func (l *Log) storeTruncated(p snapshot) error {
-	err := l.storeEpochs(p.epochs)
-	if harmless(err) { // Recovery rebuilds a missing file, but would believe an outdated one.
-		l.disk.epochsUnsure = true
-		name := path.Join(l.dir, logfile.NameEpochs)
-		err = errors.Join(removeIfThere(l.fsys, name+logfile.SuffixTmp), removeIfThere(l.fsys, name), l.fsys.SyncDir(l.dir))
-	}
-	if err != nil {
+	if err := l.storeOrRemoveEpochs(p.epochs); err != nil {
 		return err
 	}
 	if err := l.storeGiven(p.given); err != nil {
@@ -245,8 +238,8 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64, kept
 	gone = l.exchangeLocked(slices.Index(l.mu.segments, s)+1, len(l.mu.segments))
 	l.mu.size -= s.size - position
 	l.mu.end = end
+	l.cutEpochsLocked(end)
 	l.mu.start = min(l.mu.start, end)
-	l.mu.epochs = l.mu.epochs.CutSuffix(end)
 	l.mu.given = l.mu.given.CutSuffix(end)
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(end)

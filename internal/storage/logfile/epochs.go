@@ -50,6 +50,11 @@ func (e Epochs) CutPrefix(start kafka.Offset) Epochs {
 	return kept
 }
 
+// KeepBelow drops all but the last `most` of the epochs that begin below start.
+func (e Epochs) KeepBelow(start kafka.Offset, most int) Epochs {
+	return e[max(0, len(e.CutSuffix(start))-most):]
+}
+
 // Within drops the epochs that ended at or below base.
 func (e Epochs) Within(base kafka.Offset) Epochs {
 	for len(e) > 1 && e[1].Start <= base {

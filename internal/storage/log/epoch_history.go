@@ -1,0 +1,62 @@
+package log
+
+import (
+	"errors"
+	"path"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+)
+
+// A log's epoch history is its leader epochs, including some that lie below the log start. With those, a leader can still tell
+// whether it ever had the records of a follower that ends there. The file of leader epochs stores the history.
+//
+// A history may begin late, but must have no gap, because a missing epoch makes the one before it seem longer.
+
+// epochsBelowStart is the most epochs that a history keeps from below the log start.
+const epochsBelowStart = 32
+
+// EpochHistoryFloor is like EpochFloor, but also knows the epochs of the history that lie below the log start.
+func (l *Log) EpochHistoryFloor(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kafka.Offset) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.mu.epochHistory.Floor(epoch, l.mu.end)
+}
+
+func (l *Log) assignEpochLocked(epoch kafka.LeaderEpoch, start kafka.Offset) {
+	l.mu.epochs, _ = l.mu.epochs.Assign(epoch, start)
+	l.mu.epochHistory, _ = l.mu.epochHistory.Assign(epoch, start)
+}
+
+// cutEpochsLocked drops the epochs that begin at or above `end`. A log that goes below its start loses its whole history,
+// because it may continue with another one.
+func (l *Log) cutEpochsLocked(end kafka.Offset) {
+	l.mu.epochs, l.mu.epochHistory = l.mu.epochs.CutSuffix(end), l.mu.epochHistory.CutSuffix(end)
+	if end < l.mu.start {
+		l.mu.epochHistory = nil
+	}
+}
+
+// storeEpochHistory makes the history durable before the log start is raised. Recovery ignores the segments below the start,
+// and so would miss the epochs that began there since the last checkpoint.
+func (l *Log) storeEpochHistory() error {
+	l.mu.Lock()
+	history := l.mu.epochHistory
+	l.mu.Unlock()
+	return l.storeOrRemoveEpochs(history)
+}
+
+// storeOrRemoveEpochs is storeEpochs for a caller that must go on if the disk is full.
+func (l *Log) storeOrRemoveEpochs(epochs logfile.Epochs) error {
+	if err := l.storeEpochs(epochs); !harmless(err) {
+		return err
+	}
+	return l.removeEpochs()
+}
+
+// removeEpochs removes the file of leader epochs. Recovery rebuilds a missing file, but would believe an outdated one.
+func (l *Log) removeEpochs() error {
+	l.disk.epochsUnsure = true
+	name := path.Join(l.dir, logfile.NameEpochs)
+	return errors.Join(removeIfThere(l.fsys, name+logfile.SuffixTmp), removeIfThere(l.fsys, name), l.fsys.SyncDir(l.dir))
+}
