@@ -90,7 +90,7 @@ seq 0 2 | "$holdfast" produce audit
 sleep 2
 "$holdfast" topic alter audit --delete retention.groups </dev/null
 
-# The controller marks a deleted topic that never had a record as empty.
+# The controller marks a deleted topic that never had a record as empty. No command shows that mark, so a fixed wait follows.
 "$holdfast" topic create unused -p 1
 "$holdfast" topic delete unused --yes
 sleep 30
