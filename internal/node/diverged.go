@@ -21,7 +21,7 @@ func diverged(replicas []*partition.Partition) []finding.Finding {
 		if d, is := errors.AsType[*follower.DivergedError](p.Err()); is {
 			records := fmt.Sprintf("from offset %d", d.Cut)
 			if d.IsUncompared {
-				records += ", which cannot be compared with a leader that seems to run on a copy"
+				records += ", which the leader has deleted or evicted, and cannot compare"
 			} else {
 				verb = "lacks"
 			}

@@ -181,7 +181,7 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 		}
 		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
 		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
-		row.KeepReserve, row.Producers = x.KeepReserve, x.Producers
+		row.KeepReserve, row.Producers, row.IsCompared = x.KeepReserve, x.Producers, x.IsCompared
 		row.Dates = wire.FetchResponseTopicPartitionDates{Base: int64(x.Dates.Base), End: int64(x.Dates.End), Epoch: int32(x.Dates.Epoch),
 			First: int64(x.Dates.First), Last: int64(x.Dates.Last)}
 		row.Blind = wire.FetchResponseTopicPartitionBlind{Below: int32(x.Blind.Below), RanUntil: int64(x.Blind.RanUntil)}

@@ -122,6 +122,7 @@ var ownMembers = map[string]ownMember{
 	"FetchResponseTopicPartition.Blind":                   {104, 0},
 	"FetchResponseTopicPartition.LacksUpTo":               {105, 0},
 	"FetchResponseTopicPartition.Producers":               {106, 0},
+	"FetchResponseTopicPartition.IsCompared":              {107, 0},
 	"FetchRequestTopicPartition.DurableEnd":               {100, -1},
 	"FetchResponseTopicPartition.ProgressCode":            {100, 0},
 	"DeleteRecordsRequestTopicPartition.CompactBelow":     {100, 0},

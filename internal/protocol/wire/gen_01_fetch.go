@@ -671,6 +671,7 @@ type FetchResponseTopicPartition struct {
 	ErrorCode            int16
 	ProgressCode         int16 // tag 100
 	KeepReserve          bool  // tag 102
+	IsCompared           bool  // tag 107
 }
 
 // NewFetchResponseTopicPartition returns the defaults.
@@ -746,6 +747,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 106:
 			v.Producers = r.Bytes(flex)
 			r.CloseTag(rest)
+		case 107:
+			v.IsCompared = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -816,6 +820,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasProducers {
 		n++
 	}
+	hasIsCompared := v.IsCompared
+	if hasIsCompared {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -875,6 +883,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 106)
 		mark := len(dst)
 		dst = bin.AppendBytes(dst, v.Producers, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasIsCompared {
+		dst = append(dst, 107)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.IsCompared)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

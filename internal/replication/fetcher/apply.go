@@ -55,7 +55,7 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 	r := partition.Replicated{Later: flushes, NoWait: true}
 	r.Epoch, r.From, r.Code, r.Records = a.asked.Epoch, a.asked.From, kafka.ErrorCode(p.ErrorCode), p.RecordBatches
 	r.HighWatermark, r.LogStart = kafka.Offset(p.HighWatermark), kafka.Offset(p.LogStartOffset)
-	r.Told, r.Producers = toldIn(p), bytes.Clone(p.Producers)
+	r.Told, r.Producers, r.IsCompared = toldIn(p), bytes.Clone(p.Producers), p.IsCompared
 	r.Dates = log.Dates{Base: kafka.Offset(p.Dates.Base), End: kafka.Offset(p.Dates.End), Epoch: kafka.LeaderEpoch(p.Dates.Epoch),
 		First: kafka.Timestamp(p.Dates.First), Last: kafka.Timestamp(p.Dates.Last)}
 	r.Blind = isr.BlindSpot{Below: kafka.LeaderEpoch(p.Blind.Below), RanUntil: kafka.Timestamp(p.Blind.RanUntil)}

@@ -23,9 +23,9 @@ import (
 //	2   the replica has failed                                                             Ignore, with that error
 //	3   a push                                                                             Append or Ignore, see decidePush
 //	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
-//	5   a log without any epoch starts above the leader's log start, and there was a
-//	    forced recovery, or Blind is set and the replica is neither matched nor electable  Reopen
-//	6   a restored leader has trimmed or evicted past this log, see isUncomparable         GoOffline
+//	5   an empty, unmatched log starts above the leader's log start. It predates a forced
+//	    recovery, or it has no epoch, is not electable, and Blind is set                   Reopen
+//	6   a blind leader cannot compare the records below its log start, see isUncomparable  GoOffline
 //	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
 //	8   any other OFFSET_OUT_OF_RANGE                                                      Refuse
 //	    a divergence, and
@@ -54,9 +54,9 @@ func Decide(f *Facts, r *Response) Step {
 		return f.decidePush(r)
 	case r.Code != kafka.ErrNone && r.Code != kafka.ErrOffsetOutOfRange: // Case 4.
 		return Step{Action: Ignore, Err: r.Code}
-	// Case 5. The leader may have written other records below this log's start, and there is no epoch to compare.
-	case f.LastEpoch == kafka.NoLeaderEpoch && f.Start > r.LogStart && !f.HasRewound &&
-		(f.predatesRecovery() || r.Blind.Exists() && !f.IsElectable && !f.HasMatched):
+	// Case 5. The leader may have written other records below this log's start, and there are no records to compare.
+	case f.Start == f.End && f.Start > r.LogStart && !f.HasMatched && !f.HasRewound &&
+		(f.predatesRecovery() || r.Blind.Exists() && f.LastEpoch == kafka.NoLeaderEpoch && !f.IsElectable):
 		return Step{Action: Reopen, To: r.LogStart, KeepsProducers: !f.predatesRecovery()}
 	case f.isUncomparable(r): // Case 6.
 		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true}}
@@ -78,11 +78,15 @@ func (f *Facts) decidePush(r *Response) Step {
 	return Step{Action: Ignore}
 }
 
-// isUncomparable reports whether the log has records below the log start of a leader that was restored to before the last
-// of them, and agrees with it on no later record. That leader may never have had them, and has no epochs left to compare.
+// isUncomparable reports whether the log has records below the log start of a leader that may never have had them, and
+// that no longer knows their epochs.
 func (f *Facts) isUncomparable(r *Response) bool {
-	return !f.HasMatched && !f.predatesRecovery() && r.Blind.MayHideAcked(f.LastEpoch) && r.Blind.IsRestore(f.LastAppend) &&
-		f.Start < min(f.End, r.LogStart) && (f.End <= r.LogStart || r.Diverging != nil && r.Diverging.End <= r.LogStart)
+	undisputed := f.End
+	if r.Diverging != nil {
+		undisputed = min(f.End, r.Diverging.End)
+	}
+	return !r.IsCompared && !f.HasMatched && !f.predatesRecovery() && r.Blind.MayHideAcked(f.LastEpoch) &&
+		f.Start < undisputed && undisputed <= r.LogStart
 }
 
 func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step {
@@ -206,8 +210,7 @@ type Facts struct {
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch
 	Start, End, HighWatermark     kafka.Offset
-	LastAppend                    kafka.Timestamp // It is 0 after a truncation, and where case 6 cannot apply.
-	Cleaned, SupersedeEnd, Reaped kafka.Offset    // Below these, keys are unique, values were replaced, and tombstones were removed.
+	Cleaned, SupersedeEnd, Reaped kafka.Offset // Below these, keys are unique, values were replaced, and tombstones were removed.
 	Origin                        Origin
 }
 
@@ -233,6 +236,7 @@ type Response struct {
 	HighWatermark, LogStart kafka.Offset         // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
 	Told                    compaction.PeerState // Told is the leader's compaction state.
 	Blind                   isr.BlindSpot        // The leader may lack acknowledged records of these epochs, after the whole ISR was down.
+	IsCompared              bool                 // The blind leader knows the request's last epoch or an earlier one, even below LogStart.
 	Producers               []byte               // Producers is encoded producer state that the batches do not show.
 	IsPushed                bool
 	PushedBy                kafka.BrokerID
@@ -252,7 +256,7 @@ type DivergedError struct {
 // Error says which records are at stake.
 func (e *DivergedError) Error() string {
 	if e.IsUncompared {
-		return fmt.Sprintf("follow: the leader seems to run on a copy, and may never have had the records from offset %d on", e.Cut)
+		return fmt.Sprintf("follow: the leader cannot tell whether it ever had the records from offset %d on", e.Cut)
 	}
 	return fmt.Sprintf("follow: the leader's epoch %d ends at %d, which asks for a cut to %d, below the high watermark %d: "+
 		"committed records would be lost", e.Leader.Epoch, e.Leader.End, e.Cut, e.HighWatermark)

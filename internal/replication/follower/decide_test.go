@@ -57,8 +57,8 @@ func (x *exchange) reaped(end kafka.Offset) {
 	x.r.Told = compaction.PeerState{SupersedeEnd: end, Reaped: end}
 }
 func (x *exchange) pushed() { x.r.IsPushed, x.r.PushedBy, x.f.HasMatched = true, 1, true }
-func (x *exchange) belowRestored() {
-	x.r.Code, x.r.LogStart, x.r.Blind, x.f.LastAppend = kafka.ErrOffsetOutOfRange, 9, isr.BlindSpot{Below: 5, RanUntil: 100}, 150
+func (x *exchange) belowBlind() {
+	x.r.Code, x.r.LogStart, x.r.Blind = kafka.ErrOffsetOutOfRange, 9, isr.BlindSpot{Below: 5}
 }
 func (x *exchange) forced(epoch kafka.LeaderEpoch, cut kafka.Offset) {
 	x.f.Forced = isr.Surrender{Epoch: epoch, Cut: cut}
@@ -87,23 +87,30 @@ func TestDecide_EveryCase(t *testing.T) {
 		{"an error", func(x *exchange) { x.r.Code = kafka.ErrFencedLeaderEpoch; x.empty(); x.forced(3, 1) }, follower.Ignore, 0, false},
 		{"an empty log above a recovery", func(x *exchange) { x.empty(); x.forced(3, 1); x.r.LogStart = 3 }, follower.Reopen, 3, true},
 		{"the same below what it allows", func(x *exchange) { x.empty(); x.forced(3, 8); x.r.LogStart = 3 }, follower.Reopen, 3, true},
+		{"the same after a match", func(x *exchange) { x.empty(); x.forced(3, 1); x.f.HasMatched = true }, follower.Append, 0, false},
+		{"the same with an epoch", func(x *exchange) { x.f.Start, x.r.LogStart = 8, 3; x.forced(3, 1) }, follower.Reopen, 3, true},
 		{"an empty log above a blind leader's start", func(x *exchange) { x.empty(); x.r.Blind.Below = 5 }, follower.Reopen, 0, true},
+		{"one with an epoch", func(x *exchange) { x.f.Start, x.r.Blind.Below = 8, 5 }, follower.Append, 0, false},
 		{"a matched one", func(x *exchange) { x.empty(); x.r.Blind.Below, x.f.HasMatched = 5, true }, follower.Append, 0, false},
 		{"an electable one", func(x *exchange) { x.empty(); x.r.Blind.Below, x.f.IsElectable = 5, true }, follower.Append, 0, false},
 		{"an empty log after a rewind", func(x *exchange) { x.empty(); x.forced(3, 1); x.f.HasRewound = true }, follower.Append, 0, false},
 		{"below the log start", func(x *exchange) { x.r.Code, x.r.LogStart = kafka.ErrOffsetOutOfRange, 9 }, follower.Restart, 9, true},
-		{"below a restored leader's start", (*exchange).belowRestored, follower.GoOffline, 0, true},
-		{"at that start", func(x *exchange) { x.belowRestored(); x.r.Code, x.r.LogStart = 0, 8 }, follower.GoOffline, 0, true},
-		{"a divergence at that start", func(x *exchange) { x.belowRestored(); x.r.Code, x.r.LogStart = 0, 6; x.diverges(6) },
+		{"below a blind leader's start", (*exchange).belowBlind, follower.GoOffline, 0, true},
+		{"at that start", func(x *exchange) { x.belowBlind(); x.r.Code, x.r.LogStart = 0, 8 }, follower.GoOffline, 0, true},
+		{"a divergence at that start", func(x *exchange) { x.belowBlind(); x.r.Code, x.r.LogStart = 0, 6; x.diverges(6) },
 			follower.GoOffline, 0, true},
-		{"a divergence above it", func(x *exchange) { x.belowRestored(); x.r.Code, x.r.LogStart = 0, 5; x.diverges(6) },
+		{"a divergence above it", func(x *exchange) { x.belowBlind(); x.r.Code, x.r.LogStart = 0, 5; x.diverges(6) },
 			follower.SetAside, 6, true},
-		{"below a crashed leader's start", func(x *exchange) { x.belowRestored(); x.r.Blind.RanUntil = 200 }, follower.Restart, 9, true},
-		{"below a restored leader's start with later records", func(x *exchange) { x.belowRestored(); x.r.Blind.Below = 1 },
+		{"a divergence at this log's start", func(x *exchange) { x.belowBlind(); x.r.Code, x.f.Start = 0, 6; x.diverges(6) },
+			follower.SetAside, 6, true},
+		{"compared below that start", func(x *exchange) { x.belowBlind(); x.r.IsCompared = true }, follower.Restart, 9, true},
+		{"a compared divergence below it", func(x *exchange) { x.belowBlind(); x.r.Code, x.r.IsCompared = 0, true; x.diverges(6) },
+			follower.SetAside, 6, true},
+		{"below a blind leader's start with later records", func(x *exchange) { x.belowBlind(); x.r.Blind.Below = 1 },
 			follower.Restart, 9, true},
-		{"the same without records", func(x *exchange) { x.belowRestored(); x.empty() }, follower.Restart, 9, true},
-		{"the same after a match", func(x *exchange) { x.belowRestored(); x.f.HasMatched = true }, follower.Restart, 9, true},
-		{"the same after a recovery", func(x *exchange) { x.belowRestored(); x.forced(3, 1) }, follower.Restart, 9, true},
+		{"the same without records", func(x *exchange) { x.belowBlind(); x.empty() }, follower.Restart, 9, true},
+		{"the same after a match", func(x *exchange) { x.belowBlind(); x.f.HasMatched = true }, follower.Restart, 9, true},
+		{"the same after a recovery", func(x *exchange) { x.belowBlind(); x.forced(3, 1) }, follower.Restart, 9, true},
 		{"not below it", func(x *exchange) { x.r.Code, x.r.LogStart = kafka.ErrOffsetOutOfRange, 8 }, follower.Refuse, 0, false},
 		{"a late divergence", func(x *exchange) { x.diverges(6); x.f.HasMatched = true }, follower.Refuse, 0, false},
 		{"a divergence at the end", func(x *exchange) { x.diverges(8) }, follower.Refuse, 0, false},

@@ -42,6 +42,10 @@ type disk struct {
 	starts logfile.Epochs
 	ledger compaction.Ledger
 	high   kafka.Offset
+
+	history logfile.Epochs // history has starts, and epochs below the log start.
+	// hasPoorHistory is known only to the model. The history begins late, or has epochs of records that a leader lacked.
+	hasPoorHistory bool
 }
 
 func (d *disk) end() kafka.Offset { return kafka.Offset(len(d.slots)) }
@@ -58,8 +62,13 @@ func (d *disk) has(p *produced) bool {
 }
 
 func (d *disk) append(s slot) {
-	d.starts, _ = d.starts.Assign(s.epoch, d.end())
+	d.assign(s.epoch)
 	d.slots = append(d.slots, s)
+}
+
+func (d *disk) assign(epoch kafka.LeaderEpoch) {
+	d.starts, _ = d.starts.Assign(epoch, d.end())
+	d.history, _ = d.history.Assign(epoch, d.end())
 }
 
 func (d *disk) raiseStart(to kafka.Offset) {
@@ -70,6 +79,7 @@ func (d *disk) raiseStart(to kafka.Offset) {
 
 func (d *disk) restartAt(start kafka.Offset) {
 	d.start, d.slots, d.starts = start, make([]slot, start), nil
+	d.history, d.hasPoorHistory = nil, true
 }
 
 // truncate removes whole batches, as log.Log.TruncateSuffix does.
@@ -80,7 +90,7 @@ func (d *disk) truncate(to kafka.Offset) {
 		to = max(d.start, d.slots[to].batch)
 		d.slots = d.slots[:to]
 	}
-	d.starts, d.ledger = d.starts.CutSuffix(to), d.ledger.Dirtied(to)
+	d.starts, d.history, d.ledger = d.starts.CutSuffix(to), d.history.CutSuffix(to), d.ledger.Dirtied(to)
 }
 
 // surrender truncates as datadir.Dir.Surrender does.
@@ -157,7 +167,8 @@ func (d *disk) batchAt(at kafka.Offset) (base, end kafka.Offset, isFiller bool) 
 // response is a follower.Response with the records that its header stands for.
 type response struct {
 	follower.Response
-	slots []slot
+	slots      []slot
+	mayMislead bool // The leader has compared with a poor history.
 }
 
 // replica is a broker's part of the partition.

@@ -1,19 +1,19 @@
 package follower_test
 
 // The model walks three replicas at random through writes, elections, forced recoveries, compaction, trims, evictions,
-// restarts, restored snapshots, lost ledgers, old metadata, pushes and late responses. The real Decide chooses each
-// follower's step, and the real Fetch.Tell what the leader tells. The model demands:
+// restarts, restored snapshots, lost ledgers and histories, old metadata, pushes and late responses. The real Decide chooses
+// each follower's step, and the real Fetch.Tell what the leader tells. The model demands:
 //
 //  1. A step removes a committed record only if it saves a copy, or if the record was deleted, evicted, compacted away
 //     or given up. Outside the ISR and the ELR, a commit counts once the replica has heard of its leader epoch.
 //  2. An in-sync replica has all committed records. One that may be elected keeps them in its log, and reports
 //     no loss that it has not had.
 //  3. After an Append, the follower has the leader's records, and at the leader's log end also the same value of each key.
-//  4. A follower goes offline only if a leader was restored, and otherwise catches up when the faults stop.
+//  4. A follower goes offline only if a leader was restored, or is blind and has a poor history. Otherwise it catches up
+//     when the faults stop.
 //
 // Its bounds: every append is durable at once, and a step is atomic. No snapshot from before a forced recovery is restored,
-// and a restored follower is not elected before it has caught up. A restored leader has evidence of its restore, which a
-// second restart does not erase.
+// and a restored follower is not elected before it has caught up. A restore leaves no evidence.
 //
 // It excuses three flaws of the rules:
 //   - After the restore of a leader, a follower may truncate below its SupersedeEnd, and then lacks keys.
@@ -21,13 +21,15 @@ package follower_test
 //     back.
 //   - A follower for which endsInsideFirstBatch is true refuses that batch until the leader's log start moves.
 //
-// Of 400,000 seeds, six fail: one by the second flaw, one whose follower stays offline after a forced recovery, and four in
-// which three forced recoveries alternate between two histories.
+// Of 1,200,000 seeds, seven fail. Two show the second flaw. In three, an empty follower goes offline after a forced recovery,
+// because it has kept the epoch of records that were given up. In two, a follower with old metadata removes records that were
+// given up, and that a later forced recovery has brought back.
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -101,6 +103,7 @@ var allEvents = []event{
 	{"force a recovery", 2, true, (*model).force},
 	{"restart", 2, true, (*model).restart},
 	{"lose the ledger", 2, true, (*model).loseLedger},
+	{"lose the history", 1, true, func(_ *model, x *replica) { x.history, x.hasPoorHistory = x.starts, true }},
 	{"take a snapshot", 3, false, func(_ *model, x *replica) { x.backup = new(x.snapshot()) }},
 	{"restore a follower", 2, true, (*model).restoreFollower},
 	{"restore the leader", 2, true, (*model).restoreLeader},
@@ -117,6 +120,9 @@ var openings = []string{
 	// An empty log starts above the end of the log that an operator chooses.
 	"take a snapshot 1, shrink the ISR 2, write 0, write 0, write 0, catch up 1, evict 0, get the metadata 2, fetch 2, " +
 		"restore a follower 1, force a recovery 1, write 1, write 1, write 1, catch up 2, catch up 2",
+	// Forced recoveries alternate between two histories, and the second one has emptied a follower of the first.
+	"take a snapshot 1, shrink the ISR 2, write 0, write 0, catch up 1, evict 0, restore a follower 1, force a recovery 1, write 1, " +
+		"write 1, catch up 2, catch up 2, force a recovery 0, catch up 1, force a recovery 2, catch up 1",
 	// An empty log starts above the end of a restored leader's log.
 	"take a snapshot 0, shrink the ISR 2, write 0, write 0, catch up 1, evict 0, get the metadata 2, fetch 2, restore the leader 0, " +
 		"write 0, write 0, write 0, write 0, catch up 2, catch up 2, elect 2, catch up 0",
@@ -190,7 +196,7 @@ func (m *model) inSync() (n int) {
 func (m *model) lead(l *replica) {
 	m.leader, m.epoch, m.epochStart = l, m.epoch+1, l.end()
 	l.isInISR, l.isInELR, l.isCandidate, l.isOffline, l.isShort, l.epoch = true, false, true, false, false, m.epoch
-	l.starts, _ = l.starts.Assign(m.epoch, l.end())
+	l.assign(m.epoch)
 	l.blind, l.isFollowing = l.blind.AsLeader(m.epoch), false
 	if l.ledger.SupersedeEnd > l.end() {
 		l.ledger = l.ledger.AfterLostTail(l.end())
@@ -257,12 +263,9 @@ func (m *model) follow(x *replica) {
 
 // restart is a crash, after which the stored high watermark may be old.
 func (m *model) restart(x *replica) {
-	ranUntil := kafka.Timestamp(1) // All appends have the time 0, so only 0 is evidence of a restore.
-	if m.wasRestored {
-		ranUntil = 0
-	}
+	x.starts = x.history.CutPrefix(x.start)
 	x.high = x.start + kafka.Offset(m.rng.Int64N(int64(x.high-x.start)+1))
-	x.origin, x.reapCount, x.blind, x.inFlight, x.divergences = follower.Origin{}, 0, isr.BlindStart(ranUntil), nil, nil
+	x.origin, x.reapCount, x.blind, x.inFlight, x.divergences = follower.Origin{}, 0, isr.BlindStart(math.MaxInt64), nil, nil
 	x.isOffline, x.isCandidate, x.reported = false, false, kafka.NoOffset
 	if x == m.leader {
 		m.lead(x)
@@ -382,12 +385,17 @@ func (m *model) raiseStart(evicts bool) {
 func (m *model) respond(x *replica) (r response) {
 	l := m.leader
 	r.Epoch, r.From, r.HighWatermark, r.LogStart, r.Blind = x.epoch, x.end(), l.high, l.start, l.blind
-	at, diverges := isr.Diverges(l.epochs(), isr.EpochEnd{Epoch: x.starts.Latest(), End: r.From})
+	own, usesHistory := l.epochs().EndOf(x.starts.Latest()), l.blind.Exists() && x.start < r.From
+	if usesHistory {
+		own.Epoch, own.End = l.history.Floor(x.starts.Latest(), l.end())
+		r.IsCompared, r.mayMislead = own.Epoch != kafka.NoLeaderEpoch, l.hasPoorHistory
+	}
+	at, diverges := isr.Diverges(own, isr.EpochEnd{Epoch: x.starts.Latest(), End: r.From})
 	switch {
 	case x.epoch != m.epoch:
 		r.Code = kafka.ErrFencedLeaderEpoch
 		return r
-	case r.From < l.start, !diverges && r.From > l.end():
+	case r.From < l.start && (!diverges || !usesHistory), !diverges && r.From > l.end():
 		r.Code = kafka.ErrOffsetOutOfRange
 		return r
 	case diverges:
@@ -395,14 +403,14 @@ func (m *model) respond(x *replica) (r response) {
 		x.divergences = append(x.divergences, r)
 		return r
 	}
-	own := compaction.PeerState{SupersedeEnd: l.ledger.SupersedeEnd, Reaped: l.ledger.Reaped, ReapCount: l.reapCount}
+	state := compaction.PeerState{SupersedeEnd: l.ledger.SupersedeEnd, Reaped: l.ledger.Reaped, ReapCount: l.reapCount}
 	tellsState, sendsRecords := m.tell(follower.Fetch{IsInISR: x.isInISR, IsInELR: x.isInELR, IsCandidate: x.isCandidate, From: r.From,
-		HighWatermark: l.high, Cleaned: l.ledger.Cleaned}, own)
-	if x.isShort && r.From >= max(l.high, l.ledger.Cleaned) && r.From < own.Reaped {
+		HighWatermark: l.high, Cleaned: l.ledger.Cleaned}, state)
+	if x.isShort && r.From >= max(l.high, l.ledger.Cleaned) && r.From < state.Reaped {
 		m.mayDiffer = true
 	}
 	if tellsState {
-		r.Told = own
+		r.Told = state
 	}
 	if sendsRecords {
 		m.addRecords(&r)
@@ -490,7 +498,7 @@ func (m *model) apply(x *replica, r response, hasRewound bool) {
 		}
 	case follower.GoOffline:
 		x.isOffline = true
-		if !m.wasRestored {
+		if !m.wasRestored && !r.mayMislead {
 			m.fail("a follower goes offline: %v", step.Err)
 		}
 	case follower.Append:
@@ -524,6 +532,9 @@ func (m *model) append(x *replica, r response, step follower.Step) {
 	}
 	if len(slots) > 0 && slots[0].offset != r.From {
 		return // The batch does not begin at the log end.
+	}
+	for at := x.start; at < min(step.To, x.end()); at++ {
+		x.hasPoorHistory = x.hasPoorHistory || at >= m.leader.end() || x.slots[at].produced != m.leader.slots[at].produced
 	}
 	x.raiseStart(step.To)
 	for _, s := range slots {
@@ -571,7 +582,7 @@ func (m *model) settle() {
 		x.isAway = false
 		for round := 0; x != m.leader && m.err == nil && x.reported != m.leader.end(); round++ {
 			if round > 4*events {
-				if !m.wasRestored && !m.endsInsideFirstBatch(x) {
+				if !m.wasRestored && !x.isOffline && !m.endsInsideFirstBatch(x) {
 					m.fail("a follower does not catch up")
 				}
 				break
@@ -650,11 +661,13 @@ func TestModel_RefutesMutants(t *testing.T) {
 		"the high watermark is no limit":           misled(func(f *facts, r *answer) { f.HighWatermark, r.Blind = 0, isr.BlindSpot{} }),
 		"a forced recovery allows nothing":         misled(func(f *facts, _ *answer) { f.Forced = isr.Surrender{} }),
 		"no empty log is reopened":                 misled(func(f *facts, _ *answer) { f.HasRewound = true }),
+		"a log with an epoch is not reopened":      misled(func(f *facts, _ *answer) { f.HasRewound = f.HasRewound || f.LastEpoch >= 0 }),
 		"missed tombstones do not matter":          misled(func(f *facts, r *answer) { f.Origin.Source = r.Told.Source(r.Epoch) }),
 		"a ledger never predates a recovery":       misled(func(f *facts, _ *answer) { f.Origin.LedgerEpoch = f.Epoch }),
 		"an electable replica empties its log":     replaced(follower.ReportLoss, follower.Recopy),
 		"what a blind leader lacks is not saved":   replaced(follower.SetAside, follower.Truncate),
-		"a restored leader's start is trusted":     misled(func(f *facts, r *answer) { f.LastAppend, r.Blind.RanUntil = 0, 1 }),
+		"a leader without history is trusted":      misled(func(_ *facts, r *answer) { r.IsCompared = true }),
+		"a leader with history is not trusted":     misled(func(_ *facts, r *answer) { r.IsCompared = false }),
 		"a log below the leader's start stays":     replaced(follower.Restart, follower.Refuse),
 		"no log is rewound":                        replaced(follower.Rewind, follower.Refuse),
 		"the leader tells the ELR to copy anew":    misledLeader(func(x *follower.Fetch) { x.IsInELR = false }),

@@ -110,7 +110,7 @@ func matchAll(cut cutter) (pairs, rounds int, err error) {
 
 func match(leader, own history, common kafka.Offset, cut cutter) (rounds int, err error) {
 	for ; rounds <= 10; rounds++ {
-		part, diverges := Diverges(leader, own.Last())
+		part, diverges := Diverges(leader.EndOf(own.Last().Epoch), own.Last())
 		if !diverges {
 			end := kafka.Offset(len(own.log))
 			if end != common {

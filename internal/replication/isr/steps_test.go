@@ -179,7 +179,7 @@ func (w *world) flush(s *state, i int) error {
 func (w *world) fetch(s *state, i int) error {
 	n, l := &s.nodes[i], s.leaderOf(i)
 	from := n.Last()
-	if part, diverges := Diverges(l, from); diverges {
+	if part, diverges := Diverges(l.EndOf(from.Epoch), from); diverges {
 		cut := TruncationPoint(n, part)
 		if cut < n.follow.HighWatermark() || cut >= from.End && from.Epoch <= part.Epoch {
 			return fmt.Errorf("a follower at %v with the high watermark %d is asked to cut to %d", from, n.follow.HighWatermark(), cut)

@@ -305,6 +305,30 @@ func TestFollower_ReopensAnEmptyLogAfterAForcedRecovery(t *testing.T) {
 	b.wantHolds("x@1 new@2 newer@2")
 }
 
+// A trim has emptied B, which still has its last epoch. The chosen replica has missed that trim.
+func TestFollower_ReopensATrimmedLogAfterAForcedRecovery(t *testing.T) {
+	c := newCluster(t, "ABC", 1)
+	a, b, late := c.nodes[0], c.nodes[1], c.nodes[2]
+	c.elect(a, a, b, late)
+	a.produce("x")
+	a.flush()
+	c.catchUp(b)
+	c.catchUp(late)
+	late.deaf, late.fenced = true, true
+	c.setISR(a, b)
+	if _, code := a.DeleteRecords(1); code != kafka.ErrNone {
+		t.Fatal(code)
+	}
+	b.fetch()
+	b.wantHolds("")
+	late.deaf, late.fenced = false, false
+	b.surrender = isr.Surrender{Epoch: c.epoch + 1}
+	c.elect(late, late)
+	late.produce("new")
+	c.catchUp(b)
+	b.wantHolds("x@1 new@2")
+}
+
 func TestFollower_KeepsItsProducersWhenItReopensForABlindLeader(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]

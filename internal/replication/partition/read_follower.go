@@ -27,6 +27,7 @@ type FollowerResult struct {
 	Urgent      bool // The follower is to get this answer now, whatever it has been told before.
 	KeepReserve bool // The follower's disk is full, and it must not copy these records into its reserve.
 	Blind       isr.BlindSpot
+	IsCompared  bool // See follower.Response.
 	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
 	// state below the local log start. With records, it has the original checksums of compacted batches.
 	Producers []byte
@@ -100,21 +101,21 @@ func (p *Partition) readAsReplica(r FollowerRead) FollowerResult {
 // matchLocked compares a follower's position with the log, and notes it where it matches.
 func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result FollowerResult) {
 	result.Code = p.checkReplicaLocked(r.Replica, r.CurrentEpoch)
-	switch {
+	own, usesHistory := history{p.log}.EndOf(r.LastFetchedEpoch), p.mu.blind.Exists() && r.LogStart < r.From
+	if usesHistory { // A blind leader also compares records below its log start, because it may never have had them.
+		own.Epoch, own.End = p.log.EpochHistoryFloor(r.LastFetchedEpoch)
+		result.IsCompared = own.Epoch != kafka.NoLeaderEpoch
+	}
+	switch end, diverges := isr.Diverges(own, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From}); {
 	case result.Code != kafka.ErrNone:
-	case r.From < p.log.Start():
-		// Before any comparison: of what was deleted nothing is known any more, and the follower begins anew where the log starts.
+	case r.From < p.log.Start() && (!diverges || !usesHistory): // The follower begins anew where the log starts.
 		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r.ReadRequest)
+	case diverges:
+		result.Diverging = new(end)
+	case r.From > p.log.End():
+		result.Code = kafka.ErrOffsetOutOfRange
 	default:
-		end, diverges := isr.Diverges(history{p.log}, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From})
-		switch {
-		case diverges:
-			result.Diverging = new(end)
-		case r.From > p.log.End():
-			result.Code = kafka.ErrOffsetOutOfRange
-		default:
-			p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
-		}
+		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
 	}
 	result.Offsets = p.offsetsLocked()
 	result.Offsets.LogStart = result.Offsets.LocalStart // Followers copy only the local log.

@@ -62,11 +62,7 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 	if p.mu.reaping != nil {
 		f.Origin = p.mu.reaping.origin
 	}
-	isCut := p.mu.lastCut != nil && p.mu.lastCut.Epoch == f.Epoch // A truncation loses the time of the last append.
 	p.mu.Unlock()
-	if r.Blind.Exists() && f.Start < r.LogStart && !isCut && !r.NoWait { // This reads a file. With NoWait, the step is decided again.
-		f.LastAppend = p.log.Ages().LastAppend()
-	}
 	p.planted.bendFacts(&f, r)
 	f.LacksDates = p.lacksDates(r)
 	return p.planted.bendStep(follower.Decide(&f, &r.Response))

@@ -379,7 +379,7 @@ func (b *building) partitionTags(res answered) {
 	n := 0
 	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone,
 		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.lacksUpTo != 0,
-		len(res.Producers) > 0} {
+		len(res.Producers) > 0, res.IsCompared} {
 		if has {
 			n++
 		}
@@ -438,15 +438,19 @@ func (b *building) partitionTags(res answered) {
 		b.uv(len(length) + n)
 		b.reply.buf = append(append(b.reply.buf, length...), res.Producers...)
 	}
+	if res.IsCompared {
+		b.reply.buf = append(b.reply.buf, comparedTag, 1, 1) // one byte: true
+	}
 }
 
-// The tags of answered's KeepReserve, Dates, Blind, lacksUpTo and Producers.
+// The tags of answered's KeepReserve, Dates, Blind, lacksUpTo, Producers and IsCompared.
 const (
 	keepReserveTag = 102
 	datesTag       = 103
 	blindTag       = 104
 	lacksTag       = 105
 	producersTag   = 106
+	comparedTag    = 107
 )
 
 func (b *building) compaction(t compaction.PeerState) {

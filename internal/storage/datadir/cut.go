@@ -39,7 +39,7 @@ func (d *Dir) Restart(l *log.Log, start kafka.Offset) error {
 	from, to := l.Start(), l.End()
 	err := d.beginAnew(l, start, l.TruncatePrefix)
 	if err == nil && from < to {
-		d.o.Log.Warn("this replica ended below the partition's local log start, so its records were removed without a comparison",
+		d.o.Log.Warn("this replica ended below the partition's local log start, so its records were removed",
 			"topic", l.Topic(), "partition", l.Key().Partition, "from", from, "to", to, "start", start)
 	}
 	return err

@@ -17,44 +17,59 @@ import (
 	"holdfast/tests/harness/logtest"
 )
 
-// restoredCluster returns a cluster with ten records on every broker, and an acknowledged eleventh record only on
-// the last broker. The other brokers were restored from disk snapshots taken `age` before a power failure.
-func restoredCluster(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel) (f *brokertest.Cluster,
-	good *brokertest.Broker) {
-	return restoredClusterWith(t, brokers, age, level, func(f *brokertest.Cluster, c *kgo.Client) { f.Produce(c, "orders", 0, 10, 11) },
-		func(*brokertest.Cluster) {})
+// outage describes a power cut of all brokers, after which all but the last one are restored from disk snapshots. The
+// snapshots have ten records, so only the last broker has the eleventh.
+type outage struct {
+	brokers       int
+	age           time.Duration // The snapshots are this much older than the eleventh record.
+	level         meta.FeatureLevel
+	isNotRestored bool // All brokers keep their disks.
+
+	// These are optional. `write` writes the eleventh record. `whileDown` runs while all brokers are down, and `whileAway`
+	// while only the last one is.
+	write                func(*brokertest.Cluster, *kgo.Client)
+	whileDown, whileAway func(*brokertest.Cluster)
 }
 
-// restoredClusterWith is like restoredCluster, but calls `last` to write the eleventh record, and `meanwhile` while
-// all brokers are down.
-func restoredClusterWith(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel, last func(*brokertest.Cluster, *kgo.Client),
-	meanwhile func(*brokertest.Cluster)) (f *brokertest.Cluster, good *brokertest.Broker) {
-	f = brokertest.New(t, brokertest.Options{Brokers: brokers, Seed: 5003, AdminListeners: true})
+// play returns the cluster after the outage, and its last broker.
+func (o outage) play(t *testing.T) (f *brokertest.Cluster, good *brokertest.Broker) {
+	f = brokertest.New(t, brokertest.Options{Brokers: o.brokers, Seed: 5003, AdminListeners: true})
 	for _, b := range f.Brokers {
-		b.Level = level
+		b.Level = o.level
 	}
 	f.StartAll()
 	c := f.Client()
 	defer c.Close()
-	f.CreateOn(c, "orders", 1, "2", []int32{1, 2, 3}[:brokers]...)
+	f.CreateOn(c, "orders", 1, "2", []int32{1, 2, 3}[:o.brokers]...)
 	f.Produce(c, "orders", 0, 0, 10)
 	<-time.After(5 * time.Second)
-	good, restored := f.Brokers[brokers-1], f.Brokers[:brokers-1]
+	good, early := f.Brokers[o.brokers-1], f.Brokers[:o.brokers-1]
 	var snapshots []*vfs.Mem
-	for _, b := range restored {
+	for _, b := range early {
 		snapshots = append(snapshots, b.CopyDisk())
 	}
-	<-time.After(age)
-	last(f, c)
+	<-time.After(o.age)
+	if o.write == nil {
+		f.Produce(c, "orders", 0, 10, 11)
+	} else {
+		o.write(f, c)
+	}
 	for _, b := range slices.Backward(f.Brokers) {
 		b.PowerCut(1)
 	}
-	for i, b := range restored {
-		b.RestoreDisk(snapshots[i])
+	for i, b := range early {
+		if !o.isNotRestored {
+			b.RestoreDisk(snapshots[i])
+		}
 	}
-	meanwhile(f)
-	startFor(time.Minute, restored...)
+	if o.whileDown != nil {
+		o.whileDown(f)
+	}
+	startFor(time.Minute, early...)
 	<-time.After(20 * time.Second)
+	if o.whileAway != nil {
+		o.whileAway(f)
+	}
 	f.StartAll()
 	<-time.After(10 * time.Second)
 	return f, good
@@ -71,7 +86,7 @@ func TestRestored_TheGoodCopySetsItsTailAside(t *testing.T) {
 		{3, 125 * time.Second, "records-lost", "losses"},
 	} {
 		brokertest.Bubble(t, func(t *testing.T) {
-			f, good := restoredCluster(t, x.brokers, x.age, 0)
+			f, good := outage{brokers: x.brokers, age: x.age}.play(t)
 			defer f.StopAll()
 			if _, ledger := f.Brokers[0].Get("/v1/losses"); strings.Count(ledger, x.cause) != 1 {
 				t.Errorf("%+v: the ledger is %s", x, ledger)
@@ -106,8 +121,8 @@ func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 		{"a back-fill", 125 * time.Second, -time.Hour, 0, "records-lost"},
 	} {
 		brokertest.Bubble(t, func(t *testing.T) {
-			last := func(f *brokertest.Cluster, c *kgo.Client) { produceAt(f, c, "orders", time.Now().Add(x.producer)) }
-			f, _ := restoredClusterWith(t, 3, x.age, 0, last, func(*brokertest.Cluster) { <-time.After(x.down) })
+			write := func(f *brokertest.Cluster, c *kgo.Client) { produceAt(f, c, "orders", time.Now().Add(x.producer)) }
+			f, _ := outage{brokers: 3, age: x.age, write: write, whileDown: func(*brokertest.Cluster) { <-time.After(x.down) }}.play(t)
 			defer f.StopAll()
 			if _, ledger := f.Brokers[0].Get("/v1/losses"); strings.Count(ledger, x.cause) != 1 {
 				t.Errorf("%s: the ledger is %s", x.name, ledger)
@@ -118,7 +133,7 @@ func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 
 func TestRestored_BelowLevel14TheDirectorySaysIt(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		f, good := restoredCluster(t, 2, 0, meta.LevelDemotion)
+		f, good := outage{brokers: 2, level: meta.LevelDemotion}.play(t)
 		defer f.StopAll()
 		good.PowerCut(2)
 		f.StartAll()
