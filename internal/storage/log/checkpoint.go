@@ -26,8 +26,8 @@ type snapshot struct {
 	end     kafka.Offset
 	closed  []*Segment // to be sealed, ascending
 	active  *Segment
-	known   segmentState // of active
-	epochs  logfile.Epochs
+	known   segmentState   // of active
+	epochs  logfile.Epochs // the whole epoch history
 	given   logfile.Waivers
 	windows []encodedWindow
 	// transactions are those of active; nil where it has none, or has lost its index.

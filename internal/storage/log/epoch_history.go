@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"path"
+	"slices"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
@@ -37,12 +38,15 @@ func (l *Log) cutEpochsLocked(end kafka.Offset) {
 	}
 }
 
-// storeEpochHistory makes the history durable before the log start is raised. Recovery ignores the segments below the start,
-// and so would miss the epochs that began there since the last checkpoint.
-func (l *Log) storeEpochHistory() error {
+// storeEpochHistory makes the history below `start` durable, before the log start is raised to it. Recovery ignores the
+// batches below the log start, and so would miss the epochs that began there since the last checkpoint.
+func (l *Log) storeEpochHistory(start kafka.Offset) error {
 	l.mu.Lock()
 	history := l.mu.epochHistory
 	l.mu.Unlock()
+	if !l.disk.epochsUnsure && slices.Equal(history.CutSuffix(start), l.disk.epochsStored.CutSuffix(start)) {
+		return nil
+	}
 	return l.storeOrRemoveEpochs(history)
 }
 
@@ -57,6 +61,7 @@ func (l *Log) storeOrRemoveEpochs(epochs logfile.Epochs) error {
 // removeEpochs removes the file of leader epochs. Recovery rebuilds a missing file, but would believe an outdated one.
 func (l *Log) removeEpochs() error {
 	l.disk.epochsUnsure = true
+	l.changed()
 	name := path.Join(l.dir, logfile.NameEpochs)
 	return errors.Join(removeIfThere(l.fsys, name+logfile.SuffixTmp), removeIfThere(l.fsys, name), l.fsys.SyncDir(l.dir))
 }

@@ -1,6 +1,8 @@
 package log_test
 
 import (
+	"errors"
+	"path"
 	"syscall"
 	"testing"
 
@@ -86,6 +88,38 @@ func TestEpochHistory_HasNoGapAfterACrash(t *testing.T) {
 		}
 		heal()
 	}
+}
+
+// An epoch that begins above the new start leaves no gap, so a full disk does not cost the stored history.
+func TestEpochHistory_OutlastsATrimOnAFullDisk(t *testing.T) {
+	m := newMem(1)
+	l := mustCreate(t, testOptions(m))
+	appendEpochs(t, l, 0, 2)
+	_, err := l.Checkpoint()
+	must(t, err)
+	l.AssignEpoch(2)
+	heal := m.Inject(vfs.Fault{Op: vfs.OpWrite, Path: logfile.NameEpochs + "*", Err: syscall.ENOSPC})
+	defer heal()
+	must(t, l.SetStart(20))
+	wantInHistory(t, afterCrash(t, m), 0)
+}
+
+// Compaction gives the fillers below the log start any epoch, so those batches must not count.
+func TestEpochHistory_IgnoresBatchesBelowTheStart(t *testing.T) {
+	m := newMem(1)
+	l, err := log.Create(testOptions(m))
+	must(t, err)
+	defer l.Discard()
+	appendEpochs(t, l, 0, 1)
+	appendBatch(t, l, 10, 10, 1)
+	appendEpochs(t, l, 2, 3)
+	must(t, l.SetStart(20))
+	stored := logfile.Epochs{{Epoch: 0, Start: 0}, {Epoch: 1, Start: 10}, {Epoch: 2, Start: 20}}
+	must(t, vfs.WriteFile(m, path.Join(testDir, logfile.NameEpochs), stored.Encode()))
+	must(t, l.Sync())
+	wantInHistory(t, afterCrash(t, m), 1)
+	must(t, errors.Join(m.Remove(path.Join(testDir, logfile.NameEpochs)), m.SyncDir(testDir)))
+	wantUnknown(t, afterCrash(t, m).EpochHistoryFloor, 1)
 }
 
 func TestEpochHistory_EndsWithAnInterruptedRestart(t *testing.T) {

@@ -397,10 +397,11 @@ func (l *Log) recoverEpochs(v *survey, r *Report) error {
 		l.disk.epochsStored = stored
 	}
 	all := stored.CutSuffix(v.end)
-	if len(v.epochs) > 0 {
-		all = all.CutSuffix(v.epochs[0].Start) // the batches say it better
+	scanned := v.epochs.CutPrefix(v.bounds.Start) // Below the log start, compaction gives its fillers any epoch.
+	if len(scanned) > 0 {
+		all = all.CutSuffix(scanned[0].Start) // the batches say it better
 	}
-	for _, e := range v.epochs {
+	for _, e := range scanned {
 		all, _ = all.Assign(e.Epoch, e.Start)
 	}
 	// An epoch that begins at the end has no batch yet and is kept.
@@ -408,6 +409,9 @@ func (l *Log) recoverEpochs(v *survey, r *Report) error {
 		all, _ = all.Assign(stored[n-1].Epoch, v.end)
 	}
 	l.mu.epochs, l.mu.epochHistory = all.CutPrefix(v.bounds.Start), all
+	if !ok {
+		l.mu.epochHistory = l.mu.epochs
+	}
 	if v.bounds.Cutting && len(l.mu.epochs) > 0 {
 		// The cut that a crash interrupted may have lowered the start to the base of
 		// the batch that it was inside of.

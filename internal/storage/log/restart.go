@@ -45,8 +45,8 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 	return nil
 }
 
-// restartFailed takes the log offline after a failed reset. The exception is a full disk at the first step, which
-// has changed nothing.
+// restartFailed takes the log offline after a failed reset. The exception is a full disk before the new start is
+// stored, because the log then still has all its records.
 func (l *Log) restartFailed(to kafka.Offset, err error) {
 	if !harmless(err) || l.disk.bounds.Start == to {
 		l.fail(err)

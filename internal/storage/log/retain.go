@@ -178,7 +178,7 @@ func (l *Log) storeRaisedStart(start kafka.Offset) error {
 	if err := l.syncWindowFor(start); err != nil {
 		return err
 	}
-	if err := l.storeEpochHistory(); err != nil {
+	if err := l.storeEpochHistory(start); err != nil {
 		return l.broken(err)
 	}
 	if err := l.storeBounds(logfile.Bounds{Start: start, Cut: l.disk.bounds.Cut}); err != nil {

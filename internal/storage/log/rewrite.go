@@ -117,7 +117,7 @@ func (r *Rewrite) skipTo(offset kafka.Offset) error {
 	for r.next < offset {
 		end := min(offset, r.next+math.MaxInt32)
 		epoch, known := r.epochs.At(r.next)
-		if !known { // the records are deleted, and the log has forgotten their leader epoch
+		if !known { // the records are deleted, so their leader epoch does not matter
 			epoch = r.epoch
 		}
 		if i := slices.IndexFunc(r.epochs, func(e logfile.EpochStart) bool { return e.Start > r.next }); i >= 0 {
