@@ -195,8 +195,8 @@ func (p *Partition) noteRemovalLocked(step follower.Step, end kafka.Offset, err 
 		p.mu.durable, a.progressed = step.To, true // If the leader has no record, no flush would report it.
 		x.rules.Restarted(step.To)
 	default:
-		p.mu.durable = step.To
-		lowerHighWatermark(step.To)
+		p.mu.durable = now // It is below step.To if that offset lay inside a batch.
+		lowerHighWatermark(now)
 	}
 	if err != nil && p.log.Err() != nil {
 		p.failLocked(err)
