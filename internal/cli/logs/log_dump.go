@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"sync"
 
 	"holdfast/internal/cli/command"
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/logcheck"
 )
 
@@ -175,6 +177,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	if err != nil {
 		return fmt.Errorf("log dump: %w", err)
 	}
+	list = withJournalRests(list)
 	out := bufio.NewWriterSize(command.Verbatim(a.Streams.Out), 64<<10)
 	all := []dumpedBatch{}
 	warn := sync.OnceFunc(func() {
@@ -221,6 +224,17 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		return command.Exit(command.ExitBad)
 	}
 	return nil
+}
+
+// withJournalRests adds the folder of each directory in which a replica that was set aside has the batches that only the
+// journal had. Other directories lack that folder, which then has no segments.
+func withJournalRests(list []place) (all []place) {
+	for _, p := range list {
+		if all = append(all, p); p.file == "" {
+			all = append(all, place{dir: path.Join(p.dir, datadir.JournalRest)})
+		}
+	}
+	return all
 }
 
 // dumpSegment goes on behind wrong bytes: the records there may have no other copy.

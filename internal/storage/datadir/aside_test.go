@@ -46,7 +46,7 @@ func TestRemove_KeepsWhatOnlyTheJournalHad(t *testing.T) {
 	_, want := f.told[0].promise()
 	f.reopen(1)
 	dir := f.setAside()
-	kept, err := vfs.ReadFile(f.ground.Env.FS, path.Join(dir, journalRest, "00000000000000000000.log"), 1<<20)
+	kept, err := vfs.ReadFile(f.ground.Env.FS, path.Join(dir, JournalRest, "00000000000000000000.log"), 1<<20)
 	if err != nil || !bytes.Equal(kept, want) {
 		t.Errorf("%d bytes of %d are kept: %v", len(kept), len(want), err)
 	}

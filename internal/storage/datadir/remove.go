@@ -261,8 +261,8 @@ func (d *Dir) moveAway(list []doomed) error {
 	return d.empty(slices.DeleteFunc(list, func(x doomed) bool { return x.keep || d.sweeper.take(x) }))
 }
 
-// journalRest is the directory, in one that was set aside, for what only the journal had.
-const journalRest = "journal"
+// JournalRest is the directory, in one that was set aside, for what only the journal had.
+const JournalRest = "journal"
 
 // keepUnread puts the batches that only the journal has into a directory that is set aside,
 // before they are fenced.
@@ -286,7 +286,7 @@ func (d *Dir) keepUnread(x doomed) error {
 	if len(rest) == 0 {
 		return nil
 	}
-	fsys, dir := d.o.Env.FS, path.Join(x.dir, journalRest)
+	fsys, dir := d.o.Env.FS, path.Join(x.dir, JournalRest)
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}
