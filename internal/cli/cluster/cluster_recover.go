@@ -383,6 +383,9 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		if slices.ContainsFunc(plan.Partitions, holdsSchemas) {
 			fmt.Fprintf(&b, "\n%s\n", healthcheck.SchemasLossNotice)
 		}
+		if !d.IsCopy() && len(plan.Lost) > 0 && plan.HasTiers() {
+			fmt.Fprintf(&b, "\n%s\n", tieredNotice)
+		}
 		fmt.Fprintf(&b, "\n%s\n", healthcheck.PositionsAfterLoss)
 		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
@@ -411,6 +414,9 @@ var fates = []struct {
 
 // behindInCopy is the text of survivor.Behind for a backup. The metadata does not tell a stop from a replica that lagged.
 const behindInCopy = "continue with what was acknowledged until this broker left their ISR: when it was stopped, or earlier if it lagged."
+
+const tieredNotice = "Tiered partitions continue with the store's records, which are not compared with this directory. If excluded\n" +
+	"brokers have run on a backup, their uploads can replace this broker's records, so copy the directory first."
 
 // listedMost is how many partitions are named without -O wide.
 const listedMost = 20

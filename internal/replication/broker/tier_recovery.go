@@ -13,30 +13,19 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// continuation is a change that makes a leader's log continue the records in the store.
-type continuation struct {
-	start    kafka.Offset // start is where the log has to begin.
-	keepFrom kafka.Offset // keepFrom is the first of the dropped offsets whose records are saved to a file.
-}
-
-// continuationOf reports whether a replica must change its log before it leads a tiered partition. A log that ends
-// below Evictable would reuse offsets that the store has. A log that was forced to lead may have other records than the
+// mustMoveStart reports whether a replica must drop its records below Tier.Evictable before it leads. A log that ends
+// below that offset would reuse offsets that the store has. A log that was forced to lead may have other records than the
 // store above the recovery's cut, until a manifest of a later leader epoch proves that the log was changed.
 //
 // The answer depends only on the metadata and the log, so it is the same after a crash or in a later leader epoch.
-func continuationOf(p *partition.Partition, state meta.Partition, image *meta.Image) (c continuation, isNeeded bool) {
+func mustMoveStart(p *partition.Partition, state meta.Partition, image *meta.Image) bool {
 	tier := image.Tier(p.ID())
 	if tier == nil {
-		return c, false
+		return false
 	}
-	c = continuation{start: tier.Evictable, keepFrom: tier.Start}
 	m, forced := image.Manifest(p.ID()), state.Forced
 	mayDiffer := forced.LostAt() > 0 && (m == nil || m.Epoch < forced.LostAt()) && forced.Cut < tier.Evictable && tier.MayHaveEvicted()
-	// The records below the cut are committed, so an undamaged store has the same ones.
-	if mayDiffer && !tier.IsAttached() && !tier.Unread && len(image.DamagedObjectsOf(p.ID())) == 0 {
-		c.keepFrom = max(tier.Start, forced.Cut)
-	}
-	return c, p.Log().End() < c.start || mayDiffer && p.Log().Start() < c.start
+	return p.Log().End() < tier.Evictable || mayDiffer && p.Log().Start() < tier.Evictable
 }
 
 // awaitsTierRecovery reports whether a replica that the metadata makes the leader has to stay without a role until
@@ -45,7 +34,7 @@ func (b *Broker) awaitsTierRecovery(p *partition.Partition, state meta.Partition
 	if state.Leader != b.o.Self || b.o.Faults.Plants(b.o.Faults.KeepsForcedLog) {
 		return false
 	}
-	if _, isNeeded := continuationOf(p, state, image); !isNeeded {
+	if !mustMoveStart(p, state, image) {
 		return false
 	}
 	p.Resign()
@@ -70,7 +59,7 @@ func (b *Broker) checkContinuations(led []*partition.Partition) {
 		if !ok || state.Leader != b.o.Self || b.o.Faults.Plants(b.o.Faults.KeepsForcedLog) {
 			continue
 		}
-		if _, isNeeded := continuationOf(p, state, image); isNeeded {
+		if mustMoveStart(p, state, image) {
 			b.mu.Lock()
 			b.mu.due.all = true
 			b.mu.Unlock()
@@ -103,10 +92,10 @@ func (b *Broker) recoverTier(p *partition.Partition) (isDone bool) {
 	image := b.mu.begun
 	b.mu.Unlock()
 	var err error
-	if state, ok := image.Partition(p.ID()); ok && state.Leader == b.o.Self {
-		if c, isNeeded := continuationOf(p, state, image); isNeeded {
-			err = p.Tiered().BeginAt(c.start, func() error { return b.o.Dir.KeepRange(p.Log(), c.keepFrom, c.start) })
-		}
+	if state, ok := image.Partition(p.ID()); ok && state.Leader == b.o.Self && mustMoveStart(p, state, image) {
+		// Committed records are saved too, because a leader that ran on a snapshot may have stored others at their offsets.
+		tier := image.Tier(p.ID())
+		err = p.Tiered().BeginAt(tier.Evictable, func() error { return b.o.Dir.KeepRange(p.Log(), tier.Start, tier.Evictable) })
 	}
 	if errors.Is(err, log.ErrClosed) { // The replica was removed or opened again.
 		err = nil

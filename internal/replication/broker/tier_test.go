@@ -57,7 +57,7 @@ func (r *rig) keptFiles() (names []string) {
 	for _, dir := range dirs {
 		files, _ := r.ground.Disk.ReadDir("/data/" + datadir.KeptName + "/" + dir.Name)
 		for _, f := range files {
-			names = append(names, strings.TrimLeft(f.Name, "0"))
+			names = append(names, f.Name[len(f.Name)-len("0.log"):])
 		}
 	}
 	return names
@@ -136,8 +136,9 @@ func TestTier_AForcedLeaderContinuesTheStore(t *testing.T) {
 		cut, evictable, local, end kafka.Offset
 		kept                       string
 	}{
-		{cut: 4, evictable: 20, local: 20, end: 20, kept: "[4.log]"},
-		{cut: 4, evictable: 9, local: 9, end: 12, kept: "[4.log]"},
+		{cut: 4, evictable: 20, local: 20, end: 20, kept: "[0.log]"},
+		{cut: 4, evictable: 9, local: 9, end: 12, kept: "[0.log]"},
+		{cut: 12, evictable: 20, local: 20, end: 20, kept: "[0.log]"}, // A restored leader may have stored other records below the cut.
 		{cut: 10, evictable: 9, local: 0, end: 12, kept: "[]"},
 	} {
 		inBubble(t, func(r *rig) {

@@ -1,10 +1,17 @@
 package survivor
 
 import (
+	"slices"
+
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 )
+
+// HasTiers reports whether a tiered partition waits for the newest restore point.
+func (p *Plan) HasTiers() bool {
+	return slices.ContainsFunc(p.Records, func(r meta.Record) bool { return r.Kind() == meta.KindTier })
+}
 
 // markTiers makes the tiered partitions wait for the newest restore point. The surviving metadata may be older than the
 // surviving logs, and so may not know which records were evicted. Only the archive's owner evicts.
