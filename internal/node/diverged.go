@@ -1,8 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path"
+	"strings"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
@@ -11,28 +14,34 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// diverged returns a health check that lists the replicas with committed records that their leader lacks, for
-// example after the leader's directory was restored from a backup. Such a replica looks like any lagging replica,
-// and an operator who "repaired" it by emptying its directory would lose the records.
+// diverged returns a health check that lists the replicas with committed records that their leader lacks or cannot
+// compare, for example after the leader's directory was restored from a backup. Such a replica looks like any lagging
+// replica, and an operator who "repaired" it by emptying its directory would lose the records.
 func diverged(replicas []*partition.Partition) []finding.Finding {
-	var places []string
-	verb := "may lack"
+	var lacked, uncompared, texts []string
+	var first *partition.Partition // of those in `lacked`
 	for _, p := range replicas {
-		if d, is := errors.AsType[*follower.DivergedError](p.Err()); is {
-			records := fmt.Sprintf("from offset %d", d.Cut)
-			if d.IsUncompared {
-				records += ", which the leader has deleted or evicted, and cannot compare"
-			} else {
-				verb = "lacks"
-			}
-			places = append(places, fmt.Sprintf("%s-%d %s (`%s`)", p.Topic(), p.ID().Partition, records,
-				shell.Holdfast("topic recover", p.Topic()).With("-p", p.ID().Partition)))
+		switch d, is := errors.AsType[*follower.DivergedError](p.Err()); {
+		case !is:
+		case d.IsUncompared:
+			uncompared = append(uncompared, path.Base(p.Log().Dir()))
+		default:
+			first, lacked = cmp.Or(first, p), append(lacked, fmt.Sprintf("%s-%d from offset %d", p.Topic(), p.ID().Partition, d.Cut))
 		}
 	}
-	if len(places) == 0 {
+	if first != nil {
+		texts = append(texts, fmt.Sprintf("this broker has acknowledged records that the leader lacks, and will not catch up: %s. "+
+			"This may be the only copy, so make a copy of this broker's directory. Then stop the brokers that run on a backup, and recover "+
+			"each partition (`%s`), or the cluster if they are most of its controllers", healthcheck.ListNames(lacked),
+			shell.Holdfast("topic recover", first.Topic()).With("-p", first.ID().Partition)))
+	}
+	if len(uncompared) > 0 {
+		texts = append(texts, fmt.Sprintf("the leader cannot compare records of this broker that it has deleted or evicted, so these "+
+			"replicas stay offline: %s. If a broker was restored from a backup, they may have the only copy. If none was, stop this broker, "+
+			"move their directories away, and start it; see docs/guide/recover.md", healthcheck.ListNames(uncompared)))
+	}
+	if len(texts) == 0 {
 		return nil
 	}
-	return []finding.Finding{finding.Diverged.Newf(
-		"%d replicas have acknowledged records that their leader %s, and will not catch up. This may be the only copy: keep this "+
-			"broker's directory, and stop a leader that runs on a backup. %s", len(places), verb, healthcheck.ListNames(places))}
+	return []finding.Finding{finding.Diverged.New(strings.Join(texts, "; also, "))}
 }

@@ -147,11 +147,8 @@ var (
 			"or restore](tiering.md#forced-recoveries).",
 		Remedy: "Fix the cause, usually a full disk; the broker retries every second."})
 	Diverged = losses.declare(Kind{Code: "diverged", Severity: Problem, Check: "diverged", Cause: "diverged",
-		Meaning: "The broker has acknowledged records that the leader lacks, or that the leader [cannot " +
-			"compare](../guide/snapshots.md#a-replica-that-cannot-be-compared).",
-		Remedy: "**Keep its data directory**, and [recover the partition](../guide/recover.md#recover-a-partition). If the leader is " +
-			"the only controller and was restored from a backup, [recover the " +
-			"cluster](../guide/snapshots.md#the-only-controller-or-most-controllers) instead."})
+		Meaning: "The broker has acknowledged records that the leader lacks or cannot compare.",
+		Remedy:  "**Keep its data directory**, and follow [the steps for a diverged replica](../guide/recover.md#a-diverged-replica)."})
 	TailSetAside = losses.declare(Kind{Code: "tail-set-aside", Severity: Warning,
 		Check: "set aside", IsClusterWide: true, Alert: "HoldfastTailSetAside",
 		Meaning: "After all replicas were down, a follower [saved records that the leader " +

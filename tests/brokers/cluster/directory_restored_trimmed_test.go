@@ -77,7 +77,7 @@ func TestRestored_ATrimDoesNotHideACommittedRecord(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
 				f, late := outage{brokers: 3, write: writeAndWait, whileAway: trimAndCutPower(t, start, keepDisk)}.play(t)
 				defer f.StopAll()
-				wantKeptOffline(t, f, late, "orders-0 from offset 10 (")
+				wantKeptOffline(t, f, late, "orders-0 from offset 10.")
 			})
 		})
 	}
@@ -129,7 +129,7 @@ func TestRestored_AFollowerKeepsWhatItsLeaderCannotCompare(t *testing.T) {
 				}
 				f, late := outage{brokers: 3, isNotRestored: true, whileAway: trimAndCutPower(t, start, forgetEpochs)}.play(t)
 				defer f.StopAll()
-				wantKeptOffline(t, f, late, "orders-0 from offset 0, which the leader has deleted or evicted, and cannot compare")
+				wantKeptOffline(t, f, late, "these replicas stay offline: orders-0.")
 				f.Must(late.Env.FS.Rename(dir, "/orders-0"))
 				f.StartAll()
 				wantAllInSync(f)
