@@ -148,7 +148,7 @@ var (
 		Remedy: "Fix the cause, usually a full disk; the broker retries every second."})
 	Diverged = losses.declare(Kind{Code: "diverged", Severity: Problem, Check: "diverged", Cause: "diverged",
 		Meaning: "The broker has acknowledged records that the leader lacks or cannot compare.",
-		Remedy:  "**Keep its data directory**, and follow [the steps for a diverged replica](../guide/recover.md#a-diverged-replica)."})
+		Remedy:  "**Keep its data directory**, and [recover the replica](../guide/recover.md#a-diverged-replica)."})
 	TailSetAside = losses.declare(Kind{Code: "tail-set-aside", Severity: Warning,
 		Check: "set aside", IsClusterWide: true, Alert: "HoldfastTailSetAside",
 		Meaning: "After all replicas were down, a follower [saved records that the leader " +

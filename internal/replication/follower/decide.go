@@ -1,5 +1,6 @@
 // Package follower decides what a follower does with its log when a fetch response or a push arrives from its leader.
-// It is pure. partition/replicate.go collects the facts and carries the step out.
+// It is pure. partition/replicate.go collects the facts and carries the step out. This file has the whole decision;
+// leader.go has only what a leader tells about compaction.
 //
 // Deviations from Apache Kafka:
 //   - A follower does not truncate below its own high watermark, unless an operator has forced a recovery. It goes offline.
@@ -23,9 +24,11 @@ import (
 //	2   the replica has failed                                                             Ignore, with that error
 //	3   a push                                                                             Append or Ignore, see decidePush
 //	4   an error code other than OFFSET_OUT_OF_RANGE                                       Ignore, with that error
-//	5   an empty, unmatched log starts above the leader's log start. It predates a forced
-//	    recovery, or it has no epoch, is not electable, and Blind is set                   Reopen
-//	6   a blind leader cannot compare the records below its log start, see isUncomparable  GoOffline
+//	5   an empty, unmatched log starts above the leader's log start, and
+//	        it predates a forced recovery, or                                              Reopen
+//	        it has no epoch, it is not electable, and Blind is set                         Reopen
+//	6   a blind leader cannot compare the records below its log start, and no forced
+//	    recovery has given them up, see isUncomparable                                     GoOffline
 //	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
 //	8   any other OFFSET_OUT_OF_RANGE                                                      Refuse
 //	    a divergence, and
@@ -79,14 +82,14 @@ func (f *Facts) decidePush(r *Response) Step {
 }
 
 // isUncomparable reports whether the log has records below the log start of a leader that may never have had them, and
-// that no longer knows their epochs.
+// that no longer knows their epochs. A forced recovery has given up whatever the leader lacks, so they need not be kept then.
 func (f *Facts) isUncomparable(r *Response) bool {
-	undisputed := f.End
+	kept := f.End // A truncation would keep the records below this offset.
 	if r.Diverging != nil {
-		undisputed = min(f.End, r.Diverging.End)
+		kept = min(f.End, r.Diverging.End)
 	}
 	return !r.IsCompared && !f.HasMatched && !f.predatesRecovery() && r.Blind.MayHideAcked(f.LastEpoch) &&
-		f.Start < undisputed && undisputed <= r.LogStart
+		f.Start < kept && kept <= r.LogStart
 }
 
 func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step {
@@ -158,7 +161,7 @@ func (f *Facts) predatesRecovery() bool { return f.Forced.Covers(f.LastEpoch) }
 // Step is the result of Decide. The fields below Origin are for the action that they name.
 type Step struct {
 	Action Action
-	To     kafka.Offset
+	To     kafka.Offset // To is the new log end after a truncation. For the other actions, it is the new log start.
 	Err    error
 	Origin Origin // Origin replaces Facts.Origin, unless it is zero.
 
@@ -236,7 +239,7 @@ type Response struct {
 	HighWatermark, LogStart kafka.Offset         // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
 	Told                    compaction.PeerState // Told is the leader's compaction state.
 	Blind                   isr.BlindSpot        // The leader may lack acknowledged records of these epochs, after the whole ISR was down.
-	IsCompared              bool                 // The blind leader knows the request's last epoch or an earlier one, even below LogStart.
+	IsCompared              bool                 // The blind leader's epoch history reaches back to this log's last epoch.
 	Producers               []byte               // Producers is encoded producer state that the batches do not show.
 	IsPushed                bool
 	PushedBy                kafka.BrokerID

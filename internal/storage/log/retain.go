@@ -168,13 +168,13 @@ func (l *Log) dropPrefix(allowed permit.Permit, n int, now kafka.Timestamp) erro
 // storeStart is the first half of dropPrefix. After an error the log is as it was.
 func (l *Log) storeStart(allowed permit.Permit) error {
 	if start := max(l.Start(), allowed.To); start > l.disk.bounds.Start {
-		return l.storeRaisedStart(start)
+		return l.storeRaisedStart(allowed, start)
 	}
 	return nil
 }
 
 // storeRaisedStart stores a higher log start, after what must outlast the records below it.
-func (l *Log) storeRaisedStart(start kafka.Offset) error {
+func (l *Log) storeRaisedStart(_ permit.Permit, start kafka.Offset) error {
 	if err := l.syncWindowFor(start); err != nil {
 		return err
 	}
@@ -236,10 +236,11 @@ func (l *Log) SetStart(to kafka.Offset) error {
 	if to > end {
 		return fmt.Errorf("set start of log %s to %d, which ends at %d: %w", l.dir, to, end, ErrOffsetOutOfRange)
 	}
-	if _, err := l.grant(permit.StartRaised, start, to); err != nil {
+	allowed, err := l.grant(permit.StartRaised, start, to)
+	if err != nil {
 		return err
 	}
-	if err := l.storeRaisedStart(to); err != nil {
+	if err := l.storeRaisedStart(allowed, to); err != nil {
 		return err
 	}
 	l.mu.Lock()
