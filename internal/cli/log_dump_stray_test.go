@@ -19,4 +19,5 @@ func TestLogDump_ShowsWhatOnlyTheJournalHad(t *testing.T) {
 		t.Fatal(err)
 	}
 	hf(t, "", "log", "dump", stray, "-O", "jsonl").want(t, 0, filepath.Join(rest, first))
+	hf(t, "", "log", "dump", filepath.Join(stray, first)).want(t, 0, "may be only in the broker's journal")
 }

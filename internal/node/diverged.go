@@ -14,6 +14,15 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
+const (
+	lackedText = "this broker has acknowledged records that the leader lacks, and will not catch up: %s. This may be the only copy, so " +
+		"make a copy of this broker's directory. Then stop the brokers that run on a backup, and recover each partition (`%s`), or the " +
+		"cluster if they are most of its controllers"
+	uncomparedText = "the leader has deleted or evicted records that this broker still has, and cannot compare them, so these replicas " +
+		"stay offline: %s. If a broker was restored from a backup, they may have the only copy. If none was, stop this broker, move " +
+		"them out of its data directory, and start it; see docs/guide/recover.md"
+)
+
 // diverged returns a health check that lists the replicas with committed records that their leader lacks or cannot
 // compare, for example after the leader's directory was restored from a backup. Such a replica looks like any lagging
 // replica, and an operator who "repaired" it by emptying its directory would lose the records.
@@ -30,15 +39,11 @@ func diverged(replicas []*partition.Partition) []finding.Finding {
 		}
 	}
 	if first != nil {
-		texts = append(texts, fmt.Sprintf("this broker has acknowledged records that the leader lacks, and will not catch up: %s. "+
-			"This may be the only copy, so make a copy of this broker's directory. Then stop the brokers that run on a backup, and recover "+
-			"each partition (`%s`), or the cluster if they are most of its controllers", healthcheck.ListNames(lacked),
+		texts = append(texts, fmt.Sprintf(lackedText, healthcheck.ListNames(lacked),
 			shell.Holdfast("topic recover", first.Topic()).With("-p", first.ID().Partition)))
 	}
 	if len(uncompared) > 0 {
-		texts = append(texts, fmt.Sprintf("the leader cannot compare records of this broker that it has deleted or evicted, so these "+
-			"replicas stay offline: %s. If a broker was restored from a backup, they may have the only copy. If none was, stop this broker, "+
-			"move their directories away, and start it; see docs/guide/recover.md", healthcheck.ListNames(uncompared)))
+		texts = append(texts, fmt.Sprintf(uncomparedText, healthcheck.ListNames(uncompared)))
 	}
 	if len(texts) == 0 {
 		return nil

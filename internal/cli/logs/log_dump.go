@@ -184,7 +184,9 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		a.Talk("warning: the dump has the records of aborted and open transactions, too: " +
 			"for a copy, use `holdfast consume --read-committed`")
 	})
+	isEmpty := true
 	emit := func(d dumpedBatch) error {
+		isEmpty = false
 		if o.records && d.Transactional && !d.Control {
 			warn()
 		}
@@ -219,6 +221,9 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	}
 	if err := out.Flush(); err != nil {
 		return err
+	}
+	if isEmpty {
+		a.Talk("no batch was found in these segments; the newest may be only in the broker's journal")
 	}
 	if bad {
 		return command.Exit(command.ExitBad)

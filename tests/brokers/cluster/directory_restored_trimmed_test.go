@@ -89,7 +89,8 @@ func TestRestored_ATrimDoesNotHideATail(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
 				f, late := outage{brokers: 3, whileAway: trimAndCutPower(t, start, keepDisk)}.play(t)
 				defer f.StopAll()
-				if c := f.Brokers[0].Check("set aside"); !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") || len(late.Tails()) != 1 {
+				c := f.Brokers[0].Check("set aside")
+				if !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") || len(late.Tails()) != 1 {
 					t.Errorf("health says %+v, and the follower has set aside %q", c, late.Tails())
 				}
 				wantAllInSync(f)
@@ -123,7 +124,8 @@ func TestRestored_AFollowerKeepsWhatItsLeaderCannotCompare(t *testing.T) {
 					file := path.Join(dir, logfile.NameEpochs)
 					stored, err := vfs.ReadFile(b.Env.FS, file, logfile.EpochsFileMax)
 					epochs, decodeErr := logfile.DecodeEpochs(stored)
-					if err := errors.Join(err, decodeErr, vfs.WriteFile(b.Env.FS, file, epochs.CutPrefix(kafka.Offset(start)).Encode())); err != nil {
+					clamped := epochs.CutPrefix(kafka.Offset(start)).Encode()
+					if err := errors.Join(err, decodeErr, vfs.WriteFile(b.Env.FS, file, clamped)); err != nil {
 						t.Fatal(err)
 					}
 				}
