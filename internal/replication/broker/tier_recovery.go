@@ -93,9 +93,9 @@ func (b *Broker) recoverTier(p *partition.Partition) (isDone bool) {
 	b.mu.Unlock()
 	var err error
 	if state, ok := image.Partition(p.ID()); ok && state.Leader == b.o.Self && mustMoveStart(p, state, image) {
-		// Committed records are saved too, because a leader that ran on a snapshot may have stored others at their offsets.
-		tier := image.Tier(p.ID())
-		err = p.Tiered().BeginAt(tier.Evictable, func() error { return b.o.Dir.KeepRange(p.Log(), tier.Start, tier.Evictable) })
+		// All dropped records are saved, because a leader that ran on a snapshot may have stored or trimmed others at their offsets.
+		start := image.Tier(p.ID()).Evictable
+		err = p.Tiered().BeginAt(start, func() error { return b.o.Dir.KeepBelow(p.Log(), start) })
 	}
 	if errors.Is(err, log.ErrClosed) { // The replica was removed or opened again.
 		err = nil

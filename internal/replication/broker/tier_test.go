@@ -57,7 +57,7 @@ func (r *rig) keptFiles() (names []string) {
 	for _, dir := range dirs {
 		files, _ := r.ground.Disk.ReadDir("/data/" + datadir.KeptName + "/" + dir.Name)
 		for _, f := range files {
-			names = append(names, f.Name[len(f.Name)-len("0.log"):])
+			names = append(names, f.Name)
 		}
 	}
 	return names
@@ -132,13 +132,15 @@ func TestTier_AnAttachedHistoryMovesTheLeadersLog(t *testing.T) {
 }
 
 func TestTier_AForcedLeaderContinuesTheStore(t *testing.T) {
+	const whole = "[00000000000000000000.log]"
 	for _, x := range []struct {
-		cut, evictable, local, end kafka.Offset
-		kept                       string
+		cut, start, evictable, local, end kafka.Offset
+		kept                              string
 	}{
-		{cut: 4, evictable: 20, local: 20, end: 20, kept: "[0.log]"},
-		{cut: 4, evictable: 9, local: 9, end: 12, kept: "[0.log]"},
-		{cut: 12, evictable: 20, local: 20, end: 20, kept: "[0.log]"}, // A restored leader may have stored other records below the cut.
+		{cut: 4, evictable: 20, local: 20, end: 20, kept: whole},
+		{cut: 4, evictable: 9, local: 9, end: 12, kept: whole},
+		{cut: 12, evictable: 20, local: 20, end: 20, kept: whole},            // A restored leader may have stored other records below the cut.
+		{cut: 12, start: 15, evictable: 20, local: 20, end: 20, kept: whole}, // It may have trimmed those, too.
 		{cut: 10, evictable: 9, local: 0, end: 12, kept: "[]"},
 	} {
 		inBubble(t, func(r *rig) {
@@ -148,10 +150,10 @@ func TestTier_AForcedLeaderContinuesTheStore(t *testing.T) {
 			forced.LeaderEpoch, forced.PartitionEpoch = forced.LeaderEpoch+1, forced.PartitionEpoch+1
 			forced.Forced = &meta.ForcedRecovery{LeaderEpoch: forced.LeaderEpoch, Cut: x.cut, Reason: "test"}
 			r.write(&meta.PartitionChange{Fields: meta.SetLeader | meta.SetForced, PartitionRecord: forced},
-				&meta.Tier{ID: id, Evictable: x.evictable})
+				&meta.Tier{ID: id, Start: x.start, Evictable: x.evictable})
 			r.open() // The broker leads in a later epoch than the one that was forced.
 			r.settle(5 * time.Second)
-			r.wantOffsets(id, 0, x.local, x.end)
+			r.wantOffsets(id, x.start, x.local, x.end)
 			if got := fmt.Sprint(r.keptFiles()); got != x.kept {
 				t.Errorf("%+v: the files %s are kept", x, got)
 			}

@@ -219,7 +219,7 @@ func TestBeginAt_AShortLeaderReusesNoStoredOffset(t *testing.T) {
 	a, b := c.nodes[0], c.nodes[1]
 	c.tier.Evictable = 10
 	a.produce("early").want(kafka.ErrNotLeaderOrFollower)
-	keep := func() error { return a.dir.KeepRange(a.Log(), 0, 10) }
+	keep := func() error { return a.dir.KeepBelow(a.Log(), 10) }
 	if err := a.Tiered().BeginAt(10, keep); err == nil {
 		t.Error("a leader's log was changed")
 	}

@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// KeepRange copies the records [from, to) of a log to a file under KeptName, before a tiered partition continues with
-// the store's records for those offsets. Corrupt batches are left out. KeepRange does not change the log.
-func (d *Dir) KeepRange(l *log.Log, from, to kafka.Offset) error {
-	if from, to = max(from, l.Start()), min(to, l.End()); from >= to {
+// KeepBelow copies a log's records below offset `to` to a file under KeptName, before a tiered partition continues with
+// the store's records for those offsets. Corrupt batches are left out. KeepBelow does not change the log.
+func (d *Dir) KeepBelow(l *log.Log, to kafka.Offset) error {
+	from := l.Start()
+	if to = min(to, l.End()); from >= to {
 		return nil
 	}
 	dir := extended(path.Base(l.Dir()), fmt.Sprintf(".%s.%d.%d", l.Key().TopicID, l.LastEpoch(), to))
