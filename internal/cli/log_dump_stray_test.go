@@ -20,4 +20,7 @@ func TestLogDump_ShowsWhatOnlyTheJournalHad(t *testing.T) {
 	}
 	hf(t, "", "log", "dump", stray, "-O", "jsonl").want(t, 0, filepath.Join(rest, first))
 	hf(t, "", "log", "dump", filepath.Join(stray, first)).want(t, 0, "may be only in the broker's journal")
+	if r := hf(t, "", "log", "dump", stray, "--offset", "1000").want(t, 0); r.err != "" {
+		t.Errorf("a dump from an offset past the end says: %s", r.err)
+	}
 }

@@ -43,7 +43,9 @@ missing.`,
 	var o dumpOptions
 	dump := &cobra.Command{Use: "dump FILE|DIR...", Short: "Print the batches of segments", Args: command.ArgRange(1, command.Unlimited),
 		Long: "The newest small batches may be only in the broker's journal, and are then left out. They reach\n" +
-			"their segments within 30 s, at an orderly stop, or when the broker opens the log after a crash.\n\n" +
+			"their segments within 30 s, at an orderly stop, or when the broker opens the log after a crash.\n" +
+			"A -stray or -damaged directory has them in its folder journal, which is printed too, and can\n" +
+			"repeat batches.\n\n" +
 			"A marker says whether it commits or aborts, and which offsets its transaction spans. A segment's\n" +
 			"transaction index lists what was aborted, each producer's first marker, and what is open at its end.",
 		Example: "  holdfast log dump orders-0/00000000000000000000.log\n  holdfast log dump orders-0 --records -O jsonl | jq -r '.records[].value'",

@@ -222,7 +222,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	if err := out.Flush(); err != nil {
 		return err
 	}
-	if isEmpty {
+	if isEmpty && o.from == 0 {
 		a.Talk("no batch was found in these segments; the newest may be only in the broker's journal")
 	}
 	if bad {
@@ -235,7 +235,8 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 // journal had. Other directories lack that folder, which then has no segments.
 func withJournalRests(list []place) (all []place) {
 	for _, p := range list {
-		if all = append(all, p); p.file == "" {
+		all = append(all, p)
+		if p.file == "" {
 			all = append(all, place{dir: path.Join(p.dir, datadir.JournalRest)})
 		}
 	}
