@@ -16,15 +16,15 @@ import (
 
 const (
 	lackedText = "this broker has acknowledged records that the leader lacks, and will not catch up: %s. This may be the only copy, so " +
-		"make a copy of this broker's directory. Then stop the brokers that run on a backup, and recover each partition (`%s`), or the " +
-		"cluster if they are most of its controllers"
+		"make a copy of this broker's directory. If brokers run on a snapshot, stop them, and recover each partition (`%s`), or the " +
+		"cluster if they are most of its controllers. Otherwise see docs/guide/recover.md"
 	uncomparedText = "the leader has deleted or evicted records that this broker still has, and cannot compare them, so these replicas " +
-		"stay offline: %s. If a broker was restored from a backup, they may have the only copy. If none was, stop this broker, move " +
+		"stay offline: %s. If a broker was restored from a snapshot, they may have the only copy. If none was, stop this broker, move " +
 		"them out of its data directory, and start it; see docs/guide/recover.md"
 )
 
 // diverged returns a health check that lists the replicas with committed records that their leader lacks or cannot
-// compare, for example after the leader's directory was restored from a backup. Such a replica looks like any lagging
+// compare, for example after the leader's directory was restored from a snapshot. Such a replica looks like any lagging
 // replica, and an operator who "repaired" it by emptying its directory would lose the records.
 func diverged(replicas []*partition.Partition) []finding.Finding {
 	var lacked, uncompared, texts []string

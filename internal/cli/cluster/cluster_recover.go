@@ -416,7 +416,7 @@ var fates = []struct {
 const behindInCopy = "continue with what was acknowledged until this broker left their ISR: when it was stopped, or earlier if it lagged."
 
 const tieredNotice = "Tiered partitions continue with the store's records, which are not compared with this directory. If excluded\n" +
-	"brokers have run on a backup, their uploads can replace this broker's records, so copy the directory first."
+	"brokers have run on a snapshot, their uploads can replace this broker's records, so copy the directory first."
 
 // listedMost is how many partitions are named without -O wide.
 const listedMost = 20

@@ -43,7 +43,7 @@ func mayAllBeIntact(losses []*meta.Incident, damaged []*meta.DamagedObject, isNe
 
 const whatTailsAre = "after all replicas were down at once, followers have set records aside that their leaders lack: %s. " +
 	"If no data directory was restored from a backup or snapshot, these were never acknowledged, and nothing is lost. " +
-	"If one was, they may have been. "
+	"If one was, they may have been acknowledged. "
 
 // OpenTails warns about log tails that followers have set aside because their leaders lack those records. It is
 // only a warning, because every power cut of a whole busy cluster leaves such unacknowledged records.
