@@ -139,7 +139,7 @@ func TestTier_AForcedLeaderContinuesTheStore(t *testing.T) {
 	}{
 		{cut: 4, evictable: 20, local: 20, end: 20, kept: whole},
 		{cut: 4, evictable: 9, local: 9, end: 12, kept: whole},
-		{cut: 12, evictable: 20, local: 20, end: 20, kept: whole},            // A restored leader may have stored other records below the cut.
+		{cut: 12, evictable: 20, local: 20, end: 20, kept: whole},            // A restored leader may have stored others below the cut.
 		{cut: 12, start: 15, evictable: 20, local: 20, end: 20, kept: whole}, // It may have trimmed those, too.
 		{cut: 10, evictable: 9, local: 0, end: 12, kept: "[]"},
 	} {
