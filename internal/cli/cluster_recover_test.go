@@ -5,6 +5,7 @@ package cli_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"holdfast/internal/config"
@@ -32,4 +33,22 @@ func TestClusterRecover_BesideTheCluster(t *testing.T) {
 	run("--as-copy", "--dry-run").want(t, 0, "Nothing has been changed yet")
 	run("--as-copy").want(t, 0, "Recovering cluster", "the copy has what was acknowledged until",
 		"It is a copy of cluster "+n.Identity().ClusterID.String(), "deletion is paused")
+}
+
+func TestClusterRecover_SaysThatTheStoreIsNotCompared(t *testing.T) {
+	// Not parallel: a child process of another test would briefly inherit the data directory's lock.
+	p := startOn(t, t.TempDir(), brokertest.LoopbackOptions{Brokers: 2})
+	p.steps("archive init", "topic create tiered -p 1 -r 2 -c remote.storage.enable=true", "produce tiered"+tenRecords, "archive point")
+	p.Stop(0)
+	p.Stop(1)
+	plan := func(more ...string) result {
+		return hf(t, "", append([]string{"cluster", "recover", p.Dir(0), "--remake-lost", "--dry-run"}, more...)...)
+	}
+	const notice = "not compared with this directory"
+	plan().want(t, 0, notice, "copy the directory first")
+	for _, flag := range []string{"--as-copy", "--survivors=2"} {
+		if r := plan(flag).want(t, 0); strings.Contains(r.out, notice) {
+			t.Errorf("with %s no broker is excluded, but the plan says: %s", flag, r.out)
+		}
+	}
 }
