@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/fetchwire"
 	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/session"
@@ -171,25 +172,15 @@ func (f *serving) read() (out wire.FetchResponse, seen []session.ReadResult, fou
 			f.hear(p, r.p)
 			x = f.readOne(p, r.p)
 		}
-		row := wire.NewFetchResponseTopicPartition()
+		var records []byte
 		if x.Range.Source != nil {
-			b, err := bytesOf(x.Range)
-			if err != nil {
+			var err error
+			if records, err = bytesOf(x.Range); err != nil {
 				x.Code = kafka.ErrKafkaStorageError
 			}
-			row.RecordBatches = b
 		}
-		row.Partition, row.ErrorCode, row.ProgressCode = int32(w.Key.ID.Partition), int16(x.Code), int16(f.refused[w.Key.ID])
-		row.HighWatermark, row.LogStartOffset = int64(x.Offsets.HighWatermark), int64(x.Offsets.LogStart)
-		row.KeepReserve, row.Producers, row.IsCompared = x.KeepReserve, x.Producers, x.IsCompared
-		row.Dates = wire.FetchResponseTopicPartitionDates{Base: int64(x.Dates.Base), End: int64(x.Dates.End), Epoch: int32(x.Dates.Epoch),
-			First: int64(x.Dates.First), Last: int64(x.Dates.Last)}
-		row.Blind = wire.FetchResponseTopicPartitionBlind{Below: int32(x.Blind.Below), RanUntil: int64(x.Blind.RanUntil)}
-		row.Compaction = wire.FetchResponseTopicPartitionCompaction{Everywhere: int64(x.Told.ReapableOnAll),
-			Used: int64(x.Told.SupersedeEnd), Reaped: int64(x.Told.Reaped), Reapings: x.Told.ReapCount, Wanted: int64(x.Told.CleanTarget)}
-		if x.Diverging != nil {
-			row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = int32(x.Diverging.Epoch), int64(x.Diverging.End)
-		}
+		row := fetchwire.Encode(&x, records)
+		row.Partition, row.ProgressCode = int32(w.Key.ID.Partition), int16(f.refused[w.Key.ID])
 		answer := session.Answer{HighWatermark: x.Offsets.HighWatermark, LogStart: x.Offsets.LogStart, Code: x.Code, Bytes: len(row.RecordBatches),
 			Special: x.Diverging != nil || row.ProgressCode != 0 || x.Urgent, More: x.More, Everywhere: x.Told.ReapableOnAll,
 			Wanted: x.Told.CleanTarget, Pushed: x.Pushed}
@@ -208,7 +199,7 @@ func (f *serving) readOne(at *session.Partition, p *partition.Partition) partiti
 	w := at.Want
 	q := partition.FollowerRead{ReadRequest: partition.ReadRequest{From: w.From, MaxBytes: w.MaxBytes, MinOne: true,
 		CurrentEpoch: w.CurrentEpoch, LastFetchedEpoch: w.LastFetchedEpoch}, Replica: f.from,
-		ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch), LogStart: w.LogStart, Again: at.AsksAgain()}
+		ReplicaEpoch: kafka.BrokerEpoch(f.q.ReplicaState.Epoch), LogStart: w.LogStart, Again: at.AsksAgain(), TakesEpochs: f.q.TakesEpochs}
 	h, hears := at.Source.(*hearing)
 	if !hears {
 		return p.ReadForFollower(q)

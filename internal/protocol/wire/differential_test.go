@@ -116,6 +116,8 @@ var ownMembers = map[string]ownMember{
 
 	"FetchRequest.TakesPushes":                            {100, 0},
 	"FetchRequest.TakesCompactedPushes":                   {103, 0},
+	"FetchRequest.TakesEpochs":                            {104, 0},
+	"FetchResponseTopicPartition.Epochs":                  {108, 0},
 	"FetchRequest.DiskFull":                               {101, 0},
 	"FetchResponseTopicPartition.KeepReserve":             {102, 0},
 	"FetchResponseTopicPartition.Dates":                   {103, 0},

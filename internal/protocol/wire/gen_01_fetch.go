@@ -25,6 +25,7 @@ type FetchRequest struct {
 	DiskFull             bool  // tag 101
 	DiskFill             int8  // tag 102
 	TakesCompactedPushes bool  // tag 103
+	TakesEpochs          bool  // tag 104
 }
 
 // NewFetchRequest returns the defaults.
@@ -123,6 +124,9 @@ func (v *FetchRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 103:
 			v.TakesCompactedPushes = r.Bool()
 			r.CloseTag(rest)
+		case 104:
+			v.TakesEpochs = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -188,6 +192,10 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 	if hasTakesCompactedPushes {
 		n++
 	}
+	hasTakesEpochs := v.TakesEpochs
+	if hasTakesEpochs {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasClusterID {
 		dst = append(dst, 0)
@@ -223,6 +231,12 @@ func (v *FetchRequest) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 103)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.TakesCompactedPushes)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTakesEpochs {
+		dst = append(dst, 104)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TakesEpochs)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
@@ -663,6 +677,7 @@ type FetchResponseTopicPartition struct {
 	Blind                FetchResponseTopicPartitionBlind                // tag 104
 	LacksUpTo            int64                                           // tag 105
 	Producers            []byte                                          // tag 106
+	Epochs               []byte                                          // tag 108
 	AbortedTransactions  []FetchResponseTopicPartitionAbortedTransaction // since version 4, nil is null
 	RecordBatches        []byte                                          // nil is null
 	Partition            int32
@@ -750,6 +765,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 107:
 			v.IsCompared = r.Bool()
 			r.CloseTag(rest)
+		case 108:
+			v.Epochs = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -824,6 +842,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasIsCompared {
 		n++
 	}
+	hasEpochs := len(v.Epochs) > 0
+	if hasEpochs {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -889,6 +911,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 107)
 		mark := len(dst)
 		dst = bin.AppendBool(dst, v.IsCompared)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasEpochs {
+		dst = append(dst, 108)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Epochs, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

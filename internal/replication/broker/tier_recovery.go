@@ -10,22 +10,33 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 )
 
-// mustMoveStart reports whether a replica must drop its records below Tier.Evictable before it leads. A log that ends
+// MustMoveStart reports whether a replica must drop its records below Tier.Evictable before it leads. A log that ends
 // below that offset would reuse offsets that the store has. A log that was forced to lead may have other records than the
 // store above the recovery's cut, until a manifest of a later leader epoch proves that the log was changed.
 //
-// The answer depends only on the metadata and the log, so it is the same after a crash or in a later leader epoch.
-func mustMoveStart(p *partition.Partition, state meta.Partition, image *meta.Image) bool {
-	tier := image.Tier(p.ID())
+// The answer depends only on the metadata and the log, so it is the same after a crash or in a later leader epoch. The
+// pointers to metadata may be nil.
+func MustMoveStart(l *log.Log, forced *meta.ForcedRecovery, tier *meta.Tier, m *meta.Manifest) bool {
 	if tier == nil {
 		return false
 	}
-	m, forced := image.Manifest(p.ID()), state.Forced
-	mayDiffer := forced.LostAt() > 0 && (m == nil || m.Epoch < forced.LostAt()) && forced.Cut < tier.Evictable && tier.MayHaveEvicted()
-	return p.Log().End() < tier.Evictable || mayDiffer && p.Log().Start() < tier.Evictable
+	mayDiffer := forced.LostAt() > 0 && (m == nil || m.Epoch < forced.LostAt()) && forced.Cut < tier.Evictable &&
+		(tier.MayHaveEvicted() || l.LastEpoch() < forced.LostAt()) // Once the log has led, a trim raises Evictable over its own records.
+	return l.End() < tier.Evictable || mayDiffer && l.Start() < tier.Evictable
+}
+
+func mustMoveStart(p *partition.Partition, state meta.Partition, image *meta.Image) bool {
+	return MustMoveStart(p.Log(), state.Forced, image.Tier(p.ID()), image.Manifest(p.ID()))
+}
+
+// MoveStart drops the records below Tier.Evictable from a replica without a role. All of them are saved first, because a
+// leader that ran on a snapshot may have stored or trimmed others at their offsets.
+func MoveStart(p *partition.Partition, dir *datadir.Dir, tier *meta.Tier) error {
+	return p.Tiered().BeginAt(tier.Evictable, func() error { return dir.KeepBelow(p.Log(), tier.Evictable) })
 }
 
 // awaitsTierRecovery reports whether a replica that the metadata makes the leader has to stay without a role until
@@ -93,9 +104,7 @@ func (b *Broker) recoverTier(p *partition.Partition) (isDone bool) {
 	b.mu.Unlock()
 	var err error
 	if state, ok := image.Partition(p.ID()); ok && state.Leader == b.o.Self && mustMoveStart(p, state, image) {
-		// All dropped records are saved, because a leader that ran on a snapshot may have stored or trimmed others at their offsets.
-		start := image.Tier(p.ID()).Evictable
-		err = p.Tiered().BeginAt(start, func() error { return b.o.Dir.KeepBelow(p.Log(), start) })
+		err = MoveStart(p, b.o.Dir, image.Tier(p.ID()))
 	}
 	if errors.Is(err, log.ErrClosed) { // The replica was removed or opened again.
 		err = nil

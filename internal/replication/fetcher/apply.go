@@ -6,9 +6,8 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/replication/isr"
+	"holdfast/internal/replication/fetchwire"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
 )
 
@@ -51,18 +50,9 @@ func (l *leader) resolve(dst []answer, r *wire.FetchResponse, asked map[*followe
 // to. What would wait for the disk is left for later. flushes says that the caller has the
 // flush round begun.
 func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
-	p := a.part
-	r := partition.Replicated{Later: flushes, NoWait: true}
-	r.Epoch, r.From, r.Code, r.Records = a.asked.Epoch, a.asked.From, kafka.ErrorCode(p.ErrorCode), p.RecordBatches
-	r.HighWatermark, r.LogStart = kafka.Offset(p.HighWatermark), kafka.Offset(p.LogStartOffset)
-	r.Told, r.Producers, r.IsCompared = toldIn(p), bytes.Clone(p.Producers), p.IsCompared
-	r.Dates = log.Dates{Base: kafka.Offset(p.Dates.Base), End: kafka.Offset(p.Dates.End), Epoch: kafka.LeaderEpoch(p.Dates.Epoch),
-		First: kafka.Timestamp(p.Dates.First), Last: kafka.Timestamp(p.Dates.Last)}
-	r.Blind = isr.BlindSpot{Below: kafka.LeaderEpoch(p.Blind.Below), RanUntil: kafka.Timestamp(p.Blind.RanUntil)}
-	r.KeepReserve = p.KeepReserve || !q.DiskFull // the disk may have filled since the leader was asked
-	if p.DivergingEpoch.Epoch >= 0 || p.DivergingEpoch.EndOffset >= 0 {
-		r.Diverging = &partition.EpochEnd{Epoch: kafka.LeaderEpoch(p.DivergingEpoch.Epoch), End: kafka.Offset(p.DivergingEpoch.EndOffset)}
-	}
+	r := fetchwire.Decode(a.part, a.asked)
+	r.Later, r.NoWait = flushes, true
+	r.KeepReserve = r.KeepReserve || !q.DiskFull // the disk may have filled since the leader was asked
 	a.read = len(r.Records)
 	l.f.stats.Bytes.Add(int64(a.read))
 	a.err = a.n.p.Replicate(r)
@@ -70,13 +60,6 @@ func (l *leader) apply(q *wire.FetchRequest, a *answer, flushes bool) {
 		r.Records, r.Later, r.NoWait = bytes.Clone(r.Records), false, false // The answer's bytes are used again.
 		a.later, a.err = new(r), nil
 	}
-}
-
-// toldIn is what an answer says about compaction.
-func toldIn(p *wire.FetchResponseTopicPartition) compaction.PeerState {
-	c := &p.Compaction
-	return compaction.PeerState{ReapableOnAll: kafka.Offset(c.Everywhere), SupersedeEnd: kafka.Offset(c.Used),
-		Reaped: kafka.Offset(c.Reaped), ReapCount: c.Reapings, CleanTarget: kafka.Offset(c.Wanted)}
 }
 
 // noteSession says where the followers of an answer to the session go from here.

@@ -71,7 +71,7 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	topics := s.request.Topics[:0]
 	s.request.Default() // no session, and no wait
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
-	l.f.o.tellDisk(&s.request)
+	l.f.o.describeSelf(&s.request)
 	s.request.MaxBytes = int32(min(asideResponseBytes, l.f.budget.baseShare()))
 	each := min(asidePartitionBytes, cmp.Or(l.f.o.PartitionBytes, asidePartitionBytes))
 	s.request.Topics = appendTopics(topics, s.list, partitionLimits{usual: each, busy: each})

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/fetchwire"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -29,7 +30,7 @@ func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicI
 	if err != nil {
 		return nil, told, fmt.Errorf("copy from broker %d: %w", from, err)
 	}
-	return p.RecordBatches, toldIn(p), nil
+	return p.RecordBatches, fetchwire.Compaction(p), nil
 }
 
 // LacksUpTo asks a replica for the first offset, from one on, whose record it may have. Only its word or its batches show that it

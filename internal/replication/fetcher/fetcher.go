@@ -66,8 +66,9 @@ type Options struct {
 	Sessions func() int
 }
 
-// tellDisk puts into a fetch how full the disk is.
-func (o *Options) tellDisk(q *wire.FetchRequest) {
+// describeSelf puts into a fetch which responses this follower understands, and how full its disk is.
+func (o *Options) describeSelf(q *wire.FetchRequest) {
+	q.TakesEpochs = true
 	q.DiskFull = o.DiskFull != nil && o.DiskFull()
 	if o.Fill != nil {
 		q.DiskFill = int8(o.Fill())

@@ -266,7 +266,7 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 	q.MinBytes, q.MaxBytes = 1, int32(s.l.f.budget.renew(&s.l.mu.loan, s.read, s.window))
 	q.SessionID, q.SessionEpoch = s.id, s.epoch
 	q.TakesPushes, q.TakesCompactedPushes = o.TakesPushes, o.TakesPushes
-	o.tellDisk(q)
+	o.describeSelf(q)
 	slices.SortFunc(s.list, byID)
 	s.l.carryLocked(s.list)
 	q.Topics = appendTopics(topics, s.list, o.partitionBytes(s.list, int(q.MaxBytes)))

@@ -1,6 +1,9 @@
 // Package follower decides what a follower does with its log when a fetch response or a push arrives from its leader.
-// It is pure. partition/replicate.go collects the facts and carries the step out. This file has the whole decision;
-// leader.go has only what a leader tells about compaction.
+// It is pure. partition/replicate.go collects the facts and carries the step out. This file has the follower's whole
+// decision, and leader.go has the leader's.
+//
+// A replica derives producer state, transactions and leader epochs from its records, and keeps them after the records are
+// deleted. It may do so only for records that are proven to be the leader's. Otherwise it restarts, and takes all from the leader.
 //
 // Deviations from Apache Kafka:
 //   - A follower does not truncate below its own high watermark, unless an operator has forced a recovery. It goes offline.
@@ -29,7 +32,8 @@ import (
 //	        it has no epoch, it is not electable, and Blind is set                         Reopen
 //	6   a blind leader cannot compare the records below its log start, and no forced
 //	    recovery has given them up, see isUncomparable                                     GoOffline
-//	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end                 Restart
+//	7   OFFSET_OUT_OF_RANGE, and the leader's log starts above the log end, or starts
+//	    at the log end and the response has the leader's epochs                            Restart
 //	8   any other OFFSET_OUT_OF_RANGE                                                      Refuse
 //	    a divergence, and
 //	9       the log has already matched in this leader epoch                               Refuse
@@ -45,7 +49,8 @@ import (
 //	18  anything else, with or without records                                             Append
 //
 // A divergence names an epoch and its end in the leader's log. It lies at that end, or where this log's epochs up to that
-// one end, whichever is lower. Only Append takes records or the high watermark from the response (KAFKA-14704).
+// one end, whichever is lower. Where case 11 would apply only to records that a leader without a blind spot has deleted, it lies
+// at the high watermark, so that case 7 follows. Only Append takes records or the high watermark from the response (KAFKA-14704).
 // A filler is a batch without records that covers offsets which compaction has removed.
 func Decide(f *Facts, r *Response) Step {
 	switch {
@@ -62,13 +67,14 @@ func Decide(f *Facts, r *Response) Step {
 		(f.predatesRecovery() || r.Blind.Exists() && f.LastEpoch == kafka.NoLeaderEpoch && !f.IsElectable):
 		return Step{Action: Reopen, To: r.LogStart, KeepsProducers: !f.predatesRecovery()}
 	case f.isUncomparable(r): // Case 6.
-		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true}}
-	case r.Code == kafka.ErrOffsetOutOfRange && r.LogStart > f.End: // Case 7. All records here were deleted or evicted.
+		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true, IsProvisional: true}}
+	// Case 7. All offsets here were deleted or evicted.
+	case r.Code == kafka.ErrOffsetOutOfRange && (r.LogStart > f.End || r.LogStart == f.End && len(r.Epochs) > 0):
 		return Step{Action: Restart, To: r.LogStart}
 	case r.Code == kafka.ErrOffsetOutOfRange: // Case 8.
 		return Step{Action: Refuse, Err: fmt.Errorf("out of the range of a log that starts at %d", r.LogStart)}
 	case r.Diverging != nil:
-		return f.decideDivergence(*r.Diverging, r.Blind)
+		return f.decideDivergence(r)
 	}
 	return f.decideRecords(r)
 }
@@ -92,16 +98,22 @@ func (f *Facts) isUncomparable(r *Response) bool {
 		f.Start < kept && kept <= r.LogStart
 }
 
-func (f *Facts) decideDivergence(leader isr.EpochEnd, blind isr.BlindSpot) Step {
+func (f *Facts) decideDivergence(r *Response) Step {
+	leader, blind := *r.Diverging, r.Blind
 	to := isr.TruncationPoint(f.Log, leader)
+	isForbidden := to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut)
+	if isForbidden && f.HighWatermark <= r.LogStart && f.HighWatermark < f.End && !blind.Exists() {
+		to, isForbidden = f.HighWatermark, false // Older releases may have left wrong epochs below either log's start.
+	}
 	switch {
 	// Case 9. A leader only appends, so this is a late response about a log that was truncated and has grown again.
 	case f.HasMatched:
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, and has matched before", leader.Epoch, leader.End)}
 	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 10. A truncation would only repeat the same fetch.
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, with nothing to cut", leader.Epoch, leader.End)}
-	case to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut): // Case 11.
-		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark}}
+	case isForbidden: // Case 11.
+		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark,
+			IsProvisional: f.Start == f.End || blind.Exists() && to < r.LogStart}}
 	case f.predatesRecovery(): // Case 12. The high watermark here may be old, so any record may be committed.
 		return Step{Action: Surrender, To: to}
 	case to < f.End && blind.MayHideAcked(f.Log.EpochAt(to)): // Case 13.
@@ -119,7 +131,9 @@ func (f *Facts) decideRecords(r *Response) Step {
 	step := Step{Action: Append, To: min(r.LogStart, r.HighWatermark), Clips: endsInside && first.IsFiller()}
 	if r.Told.SupersedeEnd > 0 || f.End < f.SupersedeEnd { // Compaction matters.
 		own := compaction.FollowerLog{Start: f.Start, End: f.End, FirstSource: f.Origin.Source, Cleaned: f.Cleaned,
-			SupersedeEnd: f.SupersedeEnd, Reaped: f.Reaped, PredatesRecovery: f.predatesRecovery() && f.Origin.LedgerEpoch < f.Forced.Epoch}
+			SupersedeEnd: f.SupersedeEnd, Reaped: f.Reaped}
+		own.LeaderMayBeShort = f.predatesRecovery() && f.Origin.LedgerEpoch < f.Forced.Epoch ||
+			!f.IsElectable && r.Blind.MayHideAcked(f.Origin.LedgerEpoch)
 		step.Origin = f.Origin
 		if f.Start == f.End {
 			step.Origin.Source = r.Told.Source(r.Epoch)
@@ -147,7 +161,7 @@ func (f *Facts) mustRecopy(own compaction.FollowerLog, r *Response) bool {
 		return false
 	case own.MustRecopy(r.Told, r.Epoch): // It has records, ends below the leader's Reaped, and began with another Source.
 		return true
-	case own.LacksKeys(): // Its ledger predates a forced recovery, and it ends below its own SupersedeEnd.
+	case own.LacksKeys(): // It ends below its own SupersedeEnd, and a forced or blind leader may lack the records up to there.
 		return true
 	}
 	// It reaches the leader's Reaped, but its own start, Cleaned and Reaped are all lower. This counts only at the first
@@ -166,7 +180,7 @@ type Step struct {
 	Origin Origin // Origin replaces Facts.Origin, unless it is zero.
 
 	BatchSize            int          // Rewind: the size of the first batch, which is the only one to take.
-	KeepsProducers       bool         // Reopen and Rewind: the producer state below To stays.
+	KeepsProducers       bool         // Reopen and Rewind: the producer state below To stays. A Rewind also keeps the epochs.
 	SupersedeEnd, Reaped kafka.Offset // Append: the compaction ledger is first raised to these.
 	Clips                bool         // Append: the first batch is a filler, whose part below the log end is dropped.
 	storesFirst          bool
@@ -181,12 +195,12 @@ const (
 	Refuse                   // Change nothing, and return Err as an ErrUnfit, which blames the response.
 	ReportLoss               // Keep the log, and tell the controller that it lacks committed records.
 	Append                   // Verify the batches, raise the log start to To, append, and follow the high watermark.
-	GoOffline                // Keep the log, and stop following until this replica leads or a recovery is forced.
+	GoOffline                // Keep the log, and stop following until this replica leads, or see DivergedError.
 	Truncate                 // Remove the records and epochs from To on.
 	SetAside                 // Truncate, after a copy of the records is saved. They may have been acknowledged.
 	Surrender                // Like SetAside, but the high watermark goes down. Below SupersedeEnd, all records go.
 	Recopy                   // Empty the log, after a copy is saved that stays until the replica is in sync.
-	Restart                  // Empty the log without a copy, and continue at To, which is above its end.
+	Restart                  // Empty the log without a copy, and continue at To with the leader's producers and epochs.
 	Reopen                   // Let the empty log continue at To, which is below its start.
 	Rewind                   // Like Reopen, after the first batch is verified.
 )
@@ -217,7 +231,7 @@ type Facts struct {
 	Origin                        Origin
 }
 
-// Epochs answers about the leader epochs of the follower's log.
+// Epochs answers about the leader epochs of the follower's log. EndOf includes those that it has kept from below its start.
 type Epochs interface {
 	isr.History
 	EpochAt(kafka.Offset) kafka.LeaderEpoch
@@ -241,6 +255,7 @@ type Response struct {
 	Blind                   isr.BlindSpot        // The leader may lack acknowledged records of these epochs, after the whole ISR was down.
 	IsCompared              bool                 // The blind leader's epoch history reaches back to this log's last epoch.
 	Producers               []byte               // Producers is encoded producer state that the batches do not show.
+	Epochs                  []byte               // Epochs is the leader's encoded epoch history up to LogStart, for a Restart.
 	IsPushed                bool
 	PushedBy                kafka.BrokerID
 }
@@ -250,10 +265,14 @@ var ErrStillElectable = errors.New("this replica has missed deleted keys, and co
 	"as soon as the controller knows that it cannot lead")
 
 // DivergedError is the error of GoOffline. The leader may lack acknowledged records, and this log may have their last copy.
+// A forced recovery lets the replica follow again.
 type DivergedError struct {
 	Leader             isr.EpochEnd // where the leader says that the logs part
 	Cut, HighWatermark kafka.Offset
 	IsUncompared       bool // The logs cannot be compared, and may differ from Cut on.
+	// IsProvisional is true if the verdict rests on the epochs of deleted records. Another leader may know them better, so the
+	// replica follows again in the next leader epoch.
+	IsProvisional bool
 }
 
 // Error says which records are at stake.

@@ -2,8 +2,66 @@ package follower
 
 import (
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/compaction"
 )
+
+// Position is what a follower's fetch says about its log.
+type Position struct {
+	Start, End  kafka.Offset
+	LastEpoch   kafka.LeaderEpoch
+	TakesEpochs bool // The follower understands Response.Epochs, and so can restart at its own log end.
+}
+
+// LeaderLog is what a leader compares a Position with.
+type LeaderLog struct {
+	// Floor is the log's largest epoch up to Position.LastEpoch, and its end. It may lie below Start.
+	Floor      isr.EpochEnd
+	Start, End kafka.Offset
+	// HasStartEpoch is true if the log knows the epoch at Start. Only with that epoch can a restarted follower prove its position.
+	HasStartEpoch bool
+	IsBlind       bool
+}
+
+// Comparison is the result of Compare.
+type Comparison struct {
+	Verdict    Verdict
+	Diverging  isr.EpochEnd
+	IsCompared bool // See Response.
+}
+
+// Verdict says how a leader responds to a position.
+type Verdict uint8
+
+// The verdicts.
+const (
+	Matches     Verdict = iota // The position counts as the follower's progress, and it gets records.
+	Diverges                   // The follower gets Comparison.Diverging.
+	MustRestart                // The follower gets OFFSET_OUT_OF_RANGE, with the leader's producers and epochs up to its start.
+	IsAhead                    // The follower gets only OFFSET_OUT_OF_RANGE.
+)
+
+// Compare decides whether a follower's log is a prefix of the leader's. The proof is that the leader has the follower's last
+// epoch up to the follower's log end. Without it, a follower that has only deleted offsets must restart, because it may have
+// derived state from records that were never committed.
+func Compare(l LeaderLog, p Position) Comparison {
+	at, diverges := isr.Diverges(l.Floor, isr.EpochEnd{Epoch: p.LastEpoch, End: p.End})
+	isKnown := l.Floor.Epoch != kafka.NoLeaderEpoch
+	mayHaveOnlyCopy := l.IsBlind && p.Start < p.End
+	c := Comparison{Diverging: at, IsCompared: mayHaveOnlyCopy && isKnown}
+	isUnprovenAtStart := p.End == l.Start && p.End > 0 && (diverges || !isKnown)
+	switch {
+	case diverges && mayHaveOnlyCopy: // The follower decides what it saves.
+		c.Verdict = Diverges
+	case p.End < l.Start, isUnprovenAtStart && p.TakesEpochs && l.HasStartEpoch:
+		c.Verdict = MustRestart
+	case diverges:
+		c.Verdict = Diverges
+	case p.End > l.End:
+		c.Verdict = IsAhead
+	}
+	return c
+}
 
 // Fetch is what a leader knows about a follower's fetch.
 type Fetch struct {

@@ -96,8 +96,7 @@ func (f *Follower) Matched(end, leaderHighWatermark kafka.Offset) (first bool) {
 }
 
 // Restarted notes that the log was emptied and begins anew at start, because the
-// leader's log starts above the follower's end: retention has removed what lay
-// between, nothing diverged.
+// leader has deleted or evicted all offsets that the follower had.
 func (f *Follower) Restarted(start kafka.Offset) {
 	f.matched, f.highWatermark = start, max(f.highWatermark, start)
 }

@@ -1,9 +1,7 @@
 package partition_test
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +9,7 @@ import (
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/replication/follower"
+	"holdfast/internal/replication/fetchwire"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 )
@@ -127,18 +125,16 @@ func followOnce(n, l *node) error {
 	if !ok {
 		return n.Err()
 	}
-	r := l.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true,
-		CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: n.epoch})
-	a := partition.Replicated{Response: follower.Response{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging,
-		HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}}
+	r := l.ReadForFollower(n.readAt(at, n.epoch))
+	var records []byte
 	if r.Range.Source != nil {
-		a.Records = make([]byte, r.Range.Length)
-		_, err := r.Range.Source.ReadAt(a.Records, r.Range.Position)
-		r.Range.Source.Release()
-		if err != nil && !errors.Is(err, io.EOF) {
+		var err error
+		if records, err = r.Range.AppendAndRelease(nil); err != nil {
 			return err
 		}
 	}
+	response := fetchwire.Encode(&r, records)
+	a := fetchwire.Decode(&response, at)
 	if err := n.Replicate(a); err != nil && a.Code == kafka.ErrNone {
 		return err
 	}

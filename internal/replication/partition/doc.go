@@ -75,7 +75,7 @@
 //	tier_end.go   whether the tiering of a partition may end
 //	tier_start.go  raising the log start of a tiered partition
 //	tier_times.go  the largest timestamp of the evicted records
-//	tier_evict.go  eviction, and followers that begin behind evicted records
+//	tier_evict.go  eviction
 //	upkeep.go     retention, expiry
 //	yield.go      leaderships that are given up; acknowledgements above the high watermark
 //	faults*.go    planted faults, for proving the rigs

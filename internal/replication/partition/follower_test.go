@@ -340,7 +340,7 @@ func TestFollower_KeepsItsProducersWhenItReopensForABlindLeader(t *testing.T) {
 		t.Fatal(code)
 	}
 	f := b.ask()
-	f.answer.Producers = a.Log().ProducersBelow(2)
+	f.answer.Producers, f.answer.Epochs = a.Log().ProducersBelow(2), nil
 	c.must(f.arrive())
 	c.elect(a, a)
 	f = b.ask()

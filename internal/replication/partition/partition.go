@@ -44,7 +44,7 @@ type Storage interface {
 	Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error)
 	// SetAside keeps what is to be cut although it may have been acknowledged. It waits for the disk.
 	SetAside(l *log.Log, from kafka.Offset, restored bool) error
-	// Restart empties the log and lets it begin at start, which is above its end.
+	// Restart empties the log and lets it begin at start, which is at or above its end.
 	// It waits for the disk, as Cut does.
 	Restart(l *log.Log, start kafka.Offset) error
 	// Full reports whether the directory is below its reserve of free space.

@@ -51,7 +51,7 @@ func (h *held) Renew(l *log.Log, _ kafka.LeaderEpoch, _ int) (func() error, erro
 	return h.Surrender(l, 0)
 }
 func (h *held) Restart(l *log.Log, start kafka.Offset) error {
-	return l.TruncatePrefix(start)
+	return l.Restart(start)
 }
 
 // flush reports everything that was submitted.

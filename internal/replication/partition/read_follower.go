@@ -16,6 +16,7 @@ type FollowerRead struct {
 	Replica      kafka.BrokerID
 	ReplicaEpoch kafka.BrokerEpoch
 	LogStart     kafka.Offset // The follower's log starts here.
+	TakesEpochs  bool         // See follower.Position.
 	Again        bool         // The follower has got these records before, so they are verified first.
 	Push         PushOffer    // It is set if the follower takes pushes, and its session subscribes and was answered in this epoch.
 }
@@ -31,6 +32,7 @@ type FollowerResult struct {
 	// Producers is encoded producer state that a follower cannot derive from the batches. With OFFSET_OUT_OF_RANGE, it is the
 	// state below the local log start. With records, it has the original checksums of compacted batches.
 	Producers []byte
+	Epochs    []byte // See follower.Response.
 	fetch     follower.Fetch
 	orphaned  kafka.Offset // see reaping
 }
@@ -101,18 +103,18 @@ func (p *Partition) readAsReplica(r FollowerRead) FollowerResult {
 // matchLocked compares a follower's position with the log, and notes it where it matches.
 func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result FollowerResult) {
 	result.Code = p.checkReplicaLocked(r.Replica, r.CurrentEpoch)
-	own, usesHistory := history{p.log}.EndOf(r.LastFetchedEpoch), p.mu.blind.Exists() && r.LogStart < r.From
-	if usesHistory { // A blind leader also compares records below its log start, because it may never have had them.
-		own.Epoch, own.End = p.log.EpochHistoryFloor(r.LastFetchedEpoch)
-		result.IsCompared = own.Epoch != kafka.NoLeaderEpoch
-	}
-	switch end, diverges := isr.Diverges(own, isr.EpochEnd{Epoch: r.LastFetchedEpoch, End: r.From}); {
+	own := follower.LeaderLog{Start: p.log.Start(), End: p.log.End(), IsBlind: p.mu.blind.Exists()}
+	own.Floor = history{p.log}.EndOf(r.LastFetchedEpoch)
+	own.HasStartEpoch = r.From == own.Start && p.log.HasEpochAt(own.Start)
+	c := follower.Compare(own, follower.Position{Start: r.LogStart, End: r.From, LastEpoch: r.LastFetchedEpoch, TakesEpochs: r.TakesEpochs})
+	result.IsCompared = c.IsCompared
+	switch {
 	case result.Code != kafka.ErrNone:
-	case r.From < p.log.Start() && (!diverges || !usesHistory): // The follower begins anew where the log starts.
-		result.Producers, result.Code = p.Tiered().restartAnswerLocked(r.ReadRequest)
-	case diverges:
-		result.Diverging = new(end)
-	case r.From > p.log.End():
+	case c.Verdict == follower.MustRestart:
+		return p.restartAnswerLocked(r, result)
+	case c.Verdict == follower.Diverges:
+		result.Diverging = new(c.Diverging)
+	case c.Verdict == follower.IsAhead:
 		result.Code = kafka.ErrOffsetOutOfRange
 	default:
 		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
@@ -123,6 +125,25 @@ func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result
 		p.noteFollowerFetchLocked(r, &result)
 	}
 	result.More = p.mu.role == leads && p.mu.lead.IsBackingOff(now) || min(r.From, result.Offsets.HighWatermark) < result.Offsets.LogEnd
+	return result
+}
+
+// restartAnswerLocked tells a follower to begin anew at the local log start. The answer has the producer state and the epoch
+// history of the records that were evicted or deleted. Once it leads, the follower needs them to recognise a late retry of such
+// a batch, and to compare a late follower.
+func (p *Partition) restartAnswerLocked(r FollowerRead, result FollowerResult) FollowerResult {
+	result.Code, result.Offsets, result.More = kafka.ErrOffsetOutOfRange, p.offsetsLocked(), true
+	start := result.Offsets.LocalStart
+	// Without checksums, the follower would refuse every retry of a deleted batch.
+	if result.Offsets.LogStart < start || p.log.StoresChecksums() {
+		result.Producers = p.log.ProducersBelow(start)
+	}
+	if result.Producers != nil && r.MaxBytes <= 0 && !r.MinOne { // The response is full, and the follower asks again.
+		result.Code, result.Producers = kafka.ErrOffsetNotAvailable, nil
+	} else if r.TakesEpochs {
+		result.Epochs = p.log.EpochsUpTo(start)
+	}
+	result.Offsets.LogStart = start
 	return result
 }
 

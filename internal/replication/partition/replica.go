@@ -28,7 +28,7 @@ type history struct{ l *log.Log }
 
 // EndOf implements isr.History.
 func (h history) EndOf(epoch kafka.LeaderEpoch) isr.EpochEnd {
-	e, end := h.l.EpochFloor(epoch)
+	e, end := h.l.EpochHistoryFloor(epoch)
 	return isr.EpochEnd{Epoch: e, End: end}
 }
 

@@ -78,7 +78,11 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		p.mu.Unlock()
 	}
 	if step.KeepsProducers {
-		if err := p.log.InheritProducers(p.log.ProducersBelow(step.To), step.To); err != nil {
+		var epochs []byte
+		if step.Action == follower.Rewind {
+			epochs = p.log.EpochsUpTo(step.To)
+		}
+		if err := p.log.Inherit(step.To, p.log.ProducersBelow(step.To), epochs); err != nil {
 			return p.unfit(r.From, err)
 		}
 	}
@@ -98,7 +102,7 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 	case follower.Append:
 		return p.appendResponse(step, r, a)
 	case follower.Restart:
-		if err := p.log.InheritProducers(r.Producers, step.To); err != nil {
+		if err := p.log.Inherit(step.To, r.Producers, r.Epochs); err != nil {
 			return p.unfit(r.From, err)
 		}
 	case follower.Rewind:
@@ -194,6 +198,7 @@ func (p *Partition) noteRemovalLocked(step follower.Step, end kafka.Offset, err 
 	case step.Action == follower.Restart:
 		p.mu.durable, a.progressed = step.To, true // If the leader has no record, no flush would report it.
 		x.rules.Restarted(step.To)
+		a.wake = p.mu.readers.TakeAll(a.wake)
 	default:
 		p.mu.durable = now // It is below step.To if that offset lay inside a batch.
 		lowerHighWatermark(now)

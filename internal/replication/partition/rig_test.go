@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/replication/follower"
+	"holdfast/internal/replication/fetchwire"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
@@ -266,7 +266,7 @@ func (c *cluster) tell() {
 		default:
 			n.believes = c.leader
 			n.Follow(partition.Following{Epoch: c.epoch, Leader: c.leader.id, PartitionEpoch: c.partitionEpoch, Surrender: n.surrender,
-				Copies: len(c.isr)})
+				Copies: len(c.isr), InSync: slices.Contains(c.isr, n.id), Electable: slices.Contains(c.isr, n.id)})
 		}
 	}
 }
@@ -358,20 +358,33 @@ func (n *node) askOf(leader *node, incarnation kafka.BrokerEpoch) fetching {
 	if !ok {
 		n.c.t.Fatalf("%s has nothing to fetch", n.name)
 	}
-	r := leader.ReadForFollower(partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20,
-		MinOne: true, CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: incarnation,
-		LogStart: at.LogStart})
-	a := partition.Replicated{Response: follower.Response{Epoch: at.Epoch, From: at.From, Diverging: r.Diverging,
-		HighWatermark: r.Offsets.HighWatermark, LogStart: r.Offsets.LogStart, Code: r.Code}}
-	a.Told, a.KeepReserve, a.Producers = r.Told, r.KeepReserve, r.Producers
-	if r.Range.Source != nil {
-		a.Records = make([]byte, r.Range.Length)
-		if _, err := r.Range.Source.ReadAt(a.Records, r.Range.Position); err != nil && !errors.Is(err, io.EOF) {
-			n.c.t.Fatal(err)
-		}
-		r.Range.Source.Release()
+	r := leader.ReadForFollower(n.readAt(at, incarnation))
+	return fetching{n: n, part: n.Partition, asked: at, answer: n.c.transmit(&r, at)}
+}
+
+// readAt is the node's fetch at a position.
+func (n *node) readAt(at partition.FetchPosition, incarnation kafka.BrokerEpoch) partition.FollowerRead {
+	return partition.FollowerRead{ReadRequest: partition.ReadRequest{From: at.From, MaxBytes: 1 << 20, MinOne: true,
+		CurrentEpoch: at.Epoch, LastFetchedEpoch: at.LastEpoch}, Replica: n.id, ReplicaEpoch: incarnation, LogStart: at.LogStart,
+		TakesEpochs: true}
+}
+
+// transmit returns a leader's response as the follower gets it over the wire.
+func (c *cluster) transmit(r *partition.FollowerResult, asked partition.FetchPosition) partition.Replicated {
+	c.t.Helper()
+	response := fetchwire.Encode(r, c.bytesOf(r.Range))
+	return fetchwire.Decode(&response, asked)
+}
+
+// bytesOf reads a range, and releases it.
+func (c *cluster) bytesOf(r log.Range) []byte {
+	c.t.Helper()
+	if r.Source == nil {
+		return nil
 	}
-	return fetching{n: n, part: n.Partition, asked: at, answer: a}
+	b, err := r.AppendAndRelease(nil)
+	c.must(err)
+	return b
 }
 
 // arrive lets the answer arrive.

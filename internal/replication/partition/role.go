@@ -223,7 +223,8 @@ func (p *Partition) Follow(f Following) {
 	if p.mu.role != follows || f.Epoch != p.mu.epoch {
 		p.endTermLocked(f.Epoch, follows, &a)
 		p.mu.following = following{rules: isr.NewFollower(f.Epoch, p.mu.high), forced: f.Surrender}
-		if f.Surrender.Covers(p.log.LastEpoch()) {
+		diverged, _ := errors.AsType[*follower.DivergedError](p.mu.failed)
+		if diverged != nil && diverged.IsProvisional || f.Surrender.Covers(p.log.LastEpoch()) {
 			p.forgiveLocked()
 		}
 	}
@@ -324,7 +325,7 @@ func (p *Partition) failLocked(err error) {
 	}
 }
 
-// forgiveLocked clears a follower.DivergedError, once the replica leads or an operator has forced a recovery.
+// forgiveLocked clears a follower.DivergedError, once the replica leads or is to be compared again.
 func (p *Partition) forgiveLocked() {
 	if isDiverged(p.mu.failed) {
 		p.mu.failed = nil

@@ -71,18 +71,3 @@ func (t Tiered) EvictBelow(start kafka.Offset) error {
 	defer t.p.notify(0)
 	return t.p.log.SetStart(min(start, t.p.Tier().Evictable))
 }
-
-// restartAnswerLocked answers a follower whose log ends below the leader's local start. The answer includes the producer state
-// for the records that were evicted or deleted. Without that state, the follower would store a late retry of such a batch a
-// second time once it leads.
-func (t Tiered) restartAnswerLocked(r ReadRequest) (producers []byte, _ kafka.ErrorCode) {
-	start := t.p.log.Start()
-	if t.p.logStart() >= start && !t.p.log.StoresChecksums() { // The follower would refuse every retry of a deleted batch.
-		return nil, kafka.ErrOffsetOutOfRange
-	}
-	producers = t.p.log.ProducersBelow(start)
-	if producers != nil && r.MaxBytes <= 0 && !r.MinOne { // The response is full, and the follower asks again.
-		return nil, kafka.ErrOffsetNotAvailable
-	}
-	return producers, kafka.ErrOffsetOutOfRange
-}

@@ -235,8 +235,8 @@ func (t Tiered) ApplyStart() (again bool, err error) {
 var errNotIdle = errors.New("the replica has got a role, or its log has changed")
 
 // BeginAt makes the log of a replica without a role begin at `start`, because the store has the records below that
-// offset. A log that ends earlier is emptied. `keep` is called first, to save the records that are dropped. BeginAt
-// blocks on disk I/O.
+// offset. They may be other records, so the log keeps nothing that it has derived from its own. `keep` is called first, to save
+// the records that are dropped. BeginAt blocks on disk I/O.
 func (t Tiered) BeginAt(start kafka.Offset, keep func() error) error {
 	p := t.p
 	epoch, end := p.log.Tail()
@@ -248,7 +248,10 @@ func (t Tiered) BeginAt(start kafka.Offset, keep func() error) error {
 	if o := p.Offsets(); o.Leading || o.Following || o.LogEnd != end || p.log.LastEpoch() != epoch {
 		return errNotIdle
 	}
-	if start <= end {
+	if start < end {
+		if err := p.log.ForgetBelow(start); err != nil {
+			return err
+		}
 		return p.log.SetStart(start)
 	}
 	if err := p.storage.Restart(p.log, start); err != nil {

@@ -163,7 +163,7 @@ func (f *fetching) read(b *building, part *partition.Partition, w session.Want, 
 	switch {
 	case f.reader.isReplica():
 		fetch := partition.FollowerRead{ReadRequest: r, Replica: f.reader.replica, ReplicaEpoch: f.reader.epoch, LogStart: w.LogStart,
-			Again: again}
+			Again: again, TakesEpochs: f.q.TakesEpochs}
 		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
 			last := s.LastAnswer()
 			fetch.Push = partition.PushOffer{To: f.pusher, Compacted: f.q.TakesCompactedPushes, ReapableOnAll: last.Everywhere,
@@ -189,7 +189,8 @@ func (b *building) add(f *fetching, w session.Want, s *session.Partition, res an
 	if !res.Range.Hollow { // some clients do not get past it, and would ask again at once, for ever
 		b.found.Bytes += n
 	}
-	b.left, b.sent = b.left-n-len(res.Producers), b.sent+n+len(res.Producers)
+	size := n + len(res.Producers) + len(res.Epochs)
+	b.left, b.sent = b.left-size, b.sent+size
 	b.found.HasMore = b.found.HasMore || res.leavesRecords(w.From, f.visible(res.Offsets))
 	failed := res.Code != kafka.ErrNone || res.Diverging != nil || res.preferred != kafka.NoBroker
 	b.found.Failed = b.found.Failed || failed || res.progress != kafka.ErrNone
@@ -379,7 +380,7 @@ func (b *building) partitionTags(res answered) {
 	n := 0
 	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone,
 		res.Told != (compaction.PeerState{}), res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.lacksUpTo != 0,
-		len(res.Producers) > 0, res.IsCompared} {
+		len(res.Producers) > 0, res.IsCompared, len(res.Epochs) > 0} {
 		if has {
 			n++
 		}
@@ -432,18 +433,25 @@ func (b *building) partitionTags(res answered) {
 		b.uv(8)
 		b.i64(int64(res.lacksUpTo))
 	}
-	if n := len(res.Producers); n > 0 {
-		length := binary.AppendUvarint(nil, uint64(n+1))
-		b.uv(producersTag)
-		b.uv(len(length) + n)
-		b.reply.buf = append(append(b.reply.buf, length...), res.Producers...)
-	}
+	b.bytesTag(producersTag, res.Producers)
 	if res.IsCompared {
 		b.reply.buf = append(b.reply.buf, comparedTag, 1, 1) // one byte: true
 	}
+	b.bytesTag(epochsTag, res.Epochs)
 }
 
-// The tags of answered's KeepReserve, Dates, Blind, lacksUpTo, Producers and IsCompared.
+// bytesTag encodes a tagged field of bytes, unless it is empty.
+func (b *building) bytesTag(tag int, value []byte) {
+	if len(value) == 0 {
+		return
+	}
+	length := binary.AppendUvarint(nil, uint64(len(value)+1))
+	b.uv(tag)
+	b.uv(len(length) + len(value))
+	b.reply.buf = append(append(b.reply.buf, length...), value...)
+}
+
+// The tags of answered's KeepReserve, Dates, Blind, lacksUpTo, Producers, IsCompared and Epochs.
 const (
 	keepReserveTag = 102
 	datesTag       = 103
@@ -451,6 +459,7 @@ const (
 	lacksTag       = 105
 	producersTag   = 106
 	comparedTag    = 107
+	epochsTag      = 108
 )
 
 func (b *building) compaction(t compaction.PeerState) {

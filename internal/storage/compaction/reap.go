@@ -40,15 +40,14 @@ type FollowerLog struct {
 	FirstSource Source
 	// Cleaned, SupersedeEnd and Reaped are copies of the fields of the same names in the follower's Ledger.
 	Cleaned, SupersedeEnd, Reaped kafka.Offset
-	// PredatesRecovery is true if the follower's compaction ledger may date from before a forced recovery of the
-	// partition.
-	PredatesRecovery bool
+	// LeaderMayBeShort is true if the leader may lack records that the follower's compaction ledger counts on, because the
+	// ledger may date from before a forced recovery or a restore of the leader.
+	LeaderMayBeShort bool
 }
 
 // LacksKeys reports whether the follower may lack values that were compacted away in favour of later records, which
-// the follower had not yet copied when a forced recovery dropped them. The new leader may still have the older
-// values.
-func (c FollowerLog) LacksKeys() bool { return c.PredatesRecovery && c.End < c.SupersedeEnd }
+// neither it nor its leader has. That leader may still have the older values.
+func (c FollowerLog) LacksKeys() bool { return c.LeaderMayBeShort && c.End < c.SupersedeEnd }
 
 // MustRecopy reports whether the follower may hold a value whose tombstone the leader has already removed. Such a
 // follower must copy the partition from scratch.

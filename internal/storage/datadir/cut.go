@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
 )
 
@@ -33,16 +34,22 @@ func (d *Dir) Cut(l *log.Log, to kafka.Offset) error {
 	return nil
 }
 
-// Restart empties an open log and lets it begin at start, which is above its end.
+// Restart empties an open log and lets it begin at start, which is at or above its end.
 // Otherwise it is as Cut.
 func (d *Dir) Restart(l *log.Log, start kafka.Offset) error {
 	from, to := l.Start(), l.End()
-	err := d.beginAnew(l, start, l.TruncatePrefix)
-	if err == nil && from < to {
-		d.o.Log.Warn("this replica ended below the partition's local log start, so its records were removed",
+	err := d.beginAnew(l, start, l.Restart)
+	if err != nil {
+		return err
+	}
+	if from < to {
+		d.o.Log.Warn("this replica had only offsets below the partition's local log start, so its records were removed",
 			"topic", l.Topic(), "partition", l.Key().Partition, "from", from, "to", to, "start", start)
 	}
-	return err
+	if l.CompactionState().SupersedeEnd <= start {
+		return nil
+	}
+	return l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.EndingAt(start) })
 }
 
 // restartBelow is the same for a start that is below the log's.

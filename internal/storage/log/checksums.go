@@ -29,7 +29,7 @@ func (l *Log) producersToEncodeLocked() *producer.Table {
 func (l *Log) StoresChecksums() bool { return l.mayStoreChecksums != nil && l.mayStoreChecksums() }
 
 // ProducersBelow returns the encoded producer state for a replica whose log begins at the offset `start`, or nil if there is
-// none. The replica passes it to InheritProducers. It will not learn what was declared lost below `start`, so it gets no
+// none. The replica passes it to Inherit. It will not learn what was declared lost below `start`, so it gets no
 // checksum that could confirm the retry of such a batch.
 func (l *Log) ProducersBelow(start kafka.Offset) []byte {
 	l.mu.Lock()

@@ -126,7 +126,7 @@
 //	appended.go    when the last record was appended, also after a crash
 //	epoch_history.go  the leader epochs below the log start
 //	truncate.go    TruncateSuffix
-//	restart.go     TruncatePrefix, RestartBelow
+//	restart.go     TruncatePrefix, Restart, RestartBelow, Inherit, ForgetBelow
 //	reopen.go      the segment that a cut ends in
 //	rewrite.go     Rewrite: smaller segments in the place of closed ones
 //	manifest.go    storing which segments took the place of others

@@ -24,6 +24,31 @@ func (l *Log) EpochHistoryFloor(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kaf
 	return l.mu.epochHistory.Floor(epoch, l.mu.end)
 }
 
+// HasEpochAt reports whether the history reaches back to an offset.
+func (l *Log) HasEpochAt(offset kafka.Offset) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.mu.epochHistory.At(offset)
+	return ok
+}
+
+// EpochsUpTo returns the encoded history for a replica whose log begins at the offset `start`, or nil if there is none. It
+// includes an epoch that begins there. The replica passes it to Inherit.
+func (l *Log) EpochsUpTo(start kafka.Offset) []byte {
+	l.mu.Lock()
+	epochs := l.mu.epochHistory.CutSuffix(start+1).KeepBelow(start, epochsBelowStart)
+	l.mu.Unlock()
+	if len(epochs) == 0 {
+		return nil
+	}
+	return epochs.Encode()
+}
+
+// setEpochsLocked replaces the history, and the epochs that follow from it.
+func (l *Log) setEpochsLocked(history logfile.Epochs) {
+	l.mu.epochs, l.mu.epochHistory = history.CutPrefix(l.mu.start), history
+}
+
 func (l *Log) assignEpochLocked(epoch kafka.LeaderEpoch, start kafka.Offset) {
 	l.mu.epochs, _ = l.mu.epochs.Assign(epoch, start)
 	l.mu.epochHistory, _ = l.mu.epochHistory.Assign(epoch, start)
@@ -32,10 +57,11 @@ func (l *Log) assignEpochLocked(epoch kafka.LeaderEpoch, start kafka.Offset) {
 // cutEpochsLocked drops the epochs that begin at or above `end`. A log that goes below its start loses its whole history,
 // because it may continue with another one.
 func (l *Log) cutEpochsLocked(end kafka.Offset) {
-	l.mu.epochs, l.mu.epochHistory = l.mu.epochs.CutSuffix(end), l.mu.epochHistory.CutSuffix(end)
 	if end < l.mu.start {
-		l.mu.epochHistory = nil
+		l.setEpochsLocked(nil)
+		return
 	}
+	l.setEpochsLocked(l.mu.epochHistory.CutSuffix(end))
 }
 
 // storeEpochHistory makes the history below `start` durable, before the log start is raised to it. Recovery ignores the

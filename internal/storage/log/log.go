@@ -146,7 +146,7 @@ type Replay struct {
 //
 // Methods of the writer are called by one caller at a time, in practice under
 // the partition's mutex: the kinds of Append, AssignEpoch, Roll, RollExpired,
-// ExpireProducers, ShedProducers, TruncateSuffix, TruncatePrefix, Close. Of these, the last
+// ExpireProducers, ShedProducers, TruncateSuffix, TruncatePrefix, Restart, Close. Of these, the last
 // three wait for the disk, and nothing may be appended meanwhile. Everything
 // else may be called at any time by anybody.
 type Log struct {
@@ -217,7 +217,7 @@ type Log struct {
 		counted   int64
 		dropped   int
 		windows   []encodedWindow // encoded and not written yet
-		inherited *producer.Table // see InheritProducers
+		inherited inheritance     // see Inherit
 		// inheritedChecksums are those of InheritChecksums, until their batches are appended.
 		inheritedChecksums *producer.Table
 		// sinceWindow counts the bytes appended since the table was last encoded.

@@ -1,12 +1,16 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/platform/invariant"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
+	"holdfast/internal/storage/producer"
 )
 
 // RestartBelow empties the log and restarts it at the offset `to`, which must be below the log start offset. In
@@ -89,29 +93,139 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	return nil
 }
 
-// restartAt removes all segments and restarts the log at b.Start, which must be above the log end offset or below
-// every segment.
-func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
-	to := b.Start
-	if err := l.markDirty(0); err != nil {
+// Restart empties the log and restarts it at the offset `to`, which must be at or above the log end offset. It keeps nothing
+// that was derived from its records. The change is durable on return.
+func (l *Log) Restart(to kafka.Offset) error {
+	if to > l.End() {
+		return l.TruncatePrefix(to)
+	}
+	// With a segment at `to`, recovery drops the older ones as soon as the new start is stored.
+	if err := l.Roll(); err != nil {
 		return err
 	}
-	if err := l.removeEpochs(); err != nil { // After a crash, its last epoch would seem to reach up to the new start.
-		return err
-	}
-	table, err := l.storeBoundsAndTable(allowed, b)
+	l.takeTurn()
+	defer l.endTurn()
+	invariant.Check(to == l.End(), "log %s begins anew at %d, below its end %d", l.dir, to, l.End())
+	allowed, err := l.grant(permit.StartRaised, l.Start(), to)
 	if err != nil {
 		return err
 	}
-	next, err := l.openNew(to)
-	if err != nil {
+	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, l.now()); err != nil {
+		l.restartFailed(to, err)
+		return fmt.Errorf("restart log %s at %d: %w", l.dir, to, err)
+	}
+	return nil
+}
+
+// ForgetBelow durably drops the producer state and the epochs that the log has derived from its records below an offset, which
+// must be below the log end offset. The caller raises the log start to that offset next. Only the log's writer may call it.
+func (l *Log) ForgetBelow(start kafka.Offset) error {
+	l.takeTurn()
+	defer l.endTurn()
+	if err := l.usable(); err != nil {
 		return err
 	}
 	l.mu.Lock()
-	gone := l.exchangeLocked(0, len(l.mu.segments), next)
-	l.mu.start, l.mu.end = to, to
-	l.mu.epochs, l.mu.epochHistory, l.mu.windows = nil, nil, nil
-	l.transactions.installLocked(table, nil)
+	l.mu.windows, l.mu.epochHistory = nil, l.mu.epochHistory.CutPrefix(start)
+	l.mu.Unlock()
+	err := l.removeTables(start)
+	if err == nil { // No replay begins below this window any more.
+		err = l.replaceWindow(start, producer.NewAt(start))
+	}
+	if err == nil {
+		err = l.reloadTable(l.End())
+	}
+	if err != nil {
+		return l.broken(err)
+	}
+	return nil
+}
+
+// inheritance is what a log that restarts at `start` knows about the records below that offset.
+type inheritance struct {
+	start     kafka.Offset
+	producers *producer.Table // producers is nil if there are none.
+	epochs    logfile.Epochs
+}
+
+// Inherit sets the producer state and the epoch history with which the log next restarts at the offset `start`. They are the
+// results of ProducersBelow and EpochsUpTo for that offset, and may be empty.
+func (l *Log) Inherit(start kafka.Offset, producers, epochs []byte) (err error) {
+	x := inheritance{start: start}
+	if len(producers) > 0 {
+		if x.producers, err = producer.DecodeWindow(producers, l.now()); err != nil {
+			return fmt.Errorf("decode the leader's producer state: %w", err)
+		}
+		if x.producers.End() != start {
+			return fmt.Errorf("the leader's producer state is for offset %d, but its log starts at %d", x.producers.End(), start)
+		}
+	}
+	if len(epochs) > 0 {
+		if x.epochs, err = logfile.DecodeEpochs(epochs); err != nil {
+			return fmt.Errorf("decode the leader's epochs: %w", err)
+		}
+		if len(x.epochs.CutSuffix(start+1)) != len(x.epochs) {
+			return fmt.Errorf("the leader's epochs reach beyond its log start %d", start)
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.mu.inherited = x
+	return nil
+}
+
+// takeInheritance returns what Inherit has set for an offset, and forgets it.
+func (l *Log) takeInheritance(start kafka.Offset) inheritance {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.mu.inherited
+	l.mu.inherited = inheritance{}
+	if x.start != start {
+		return inheritance{start: start}
+	}
+	return x
+}
+
+// restartAt removes all records and restarts the log at b.Start. That offset must be above the log end offset, below every
+// segment, or the base of an empty active segment.
+//
+// The old epochs go first and the inherited ones come last, because epochs prove to a leader that all else is right. The
+// inherited producers are stored before the bounds, so that no crash leaves the new start without them.
+func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
+	to, inherited := b.Start, l.takeInheritance(b.Start)
+	if err := l.markDirty(0); err != nil {
+		return err
+	}
+	if err := l.removeEpochs(); err != nil {
+		return err
+	}
+	if err := l.replaceWindow(to, inherited.producers); err != nil {
+		return err
+	}
+	if err := l.storeBounds(b); err != nil {
+		_ = l.removeTables(l.End()) // The log continues from its old end, and has to write its own tables.
+		return err
+	}
+	next := l.active()
+	isNew := next.base != to
+	if isNew {
+		var err error
+		if next, err = l.openNew(to); err != nil {
+			return err
+		}
+	}
+	l.mu.Lock()
+	var gone []*Segment
+	if isNew {
+		gone = l.exchangeLocked(0, len(l.mu.segments), next)
+	} else {
+		gone = l.exchangeLocked(0, len(l.mu.segments)-1)
+	}
+	l.mu.start, l.mu.end, l.mu.windows = to, to, nil
+	l.mu.given = l.mu.given.CutSuffix(to)
+	l.setEpochsLocked(inherited.epochs)
+	l.transactions.installLocked(cmp.Or(inherited.producers, producer.NewAt(to)), nil)
+	l.transactions.skipped = nil
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(0)
 	l.mu.Unlock()
@@ -121,7 +235,7 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 	if err := l.storeManifest(); err != nil {
 		return err
 	}
-	if err := l.removeTables(to); err != nil {
+	if err := l.removeTablesExcept(to); err != nil {
 		return err
 	}
 	l.disk.pointSaved = false
@@ -130,4 +244,38 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 		return err
 	}
 	return l.storeExpendable(p)
+}
+
+// replaceWindow makes a table the durable producer state at an offset. With nil it removes that state, because the log may
+// have had other records below the offset.
+func (l *Log) replaceWindow(at kafka.Offset, table *producer.Table) error {
+	name := logfile.Path(l.dir, at, logfile.SuffixWindow)
+	if table != nil {
+		if err := vfs.WriteFile(l.fsys, name, table.EncodeWindow()); err != nil {
+			return err
+		}
+		l.disk.windows = insertOffset(l.disk.windows, at)
+		return nil
+	}
+	if !slices.Contains(l.disk.windows, at) {
+		return nil
+	}
+	if err := removeIfThere(l.fsys, name); err != nil {
+		return err
+	}
+	l.disk.windows = slices.DeleteFunc(l.disk.windows, func(end kafka.Offset) bool { return end == at })
+	return l.fsys.SyncDir(l.dir)
+}
+
+// removeTablesExcept deletes all stored producer state but the window at one offset.
+func (l *Log) removeTablesExcept(at kafka.Offset) (err error) {
+	if err := l.forgetChecksumsAbove(0); err != nil {
+		return err
+	}
+	isKept := func(list []kafka.Offset, i int) bool { return list[i] == at }
+	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, isKept); err != nil {
+		return err
+	}
+	l.disk.snapshots, err = l.prune(l.disk.snapshots, logfile.SuffixSnapshot, func([]kafka.Offset, int) bool { return false })
+	return err
 }

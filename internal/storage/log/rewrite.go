@@ -284,11 +284,15 @@ func (r *Rewrite) Replace() error {
 	})
 }
 
-// prepareSwap calls `prepare`, and then stores the checksums that the swap may change.
+// prepareSwap calls `prepare`, and then stores the producer state that the swap may change: the checksums, and the
+// batches below the log start, of which the new segments have no trace.
 func (r *Rewrite) prepareSwap(prepare func() error) error {
 	err := prepare()
 	if err == nil && r.l.StoresChecksums() {
 		err = r.l.storeChecksums(max(r.to, r.l.compactedEnd()))
+	}
+	if err == nil && r.l.remembersDeleted() {
+		err = r.l.syncWindowAt(r.to)
 	}
 	if err != nil && !errors.Is(err, ErrChanged) {
 		return r.l.broken(err)

@@ -1,13 +1,9 @@
 package log
 
 import (
-	"fmt"
-
-	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
-	"holdfast/internal/storage/producer"
 )
 
 // LocalRetention holds local.retention.ms and local.retention.bytes. A negative value evicts nothing.
@@ -89,46 +85,6 @@ func (l *Log) BytesFrom(from kafka.Offset) (bytes int64) {
 		}
 	}
 	return bytes
-}
-
-// InheritProducers sets the producer state with which TruncatePrefix restarts the log at the offset `start`. `window`
-// is a leader's ProducersBelow for that offset, or empty if the leader has sent none.
-func (l *Log) InheritProducers(window []byte, start kafka.Offset) (err error) {
-	var table *producer.Table
-	if len(window) > 0 {
-		if table, err = producer.DecodeWindow(window, l.now()); err != nil {
-			return fmt.Errorf("decode the leader's producer state: %w", err)
-		}
-		if table.End() != start {
-			return fmt.Errorf("the leader's producer state is for offset %d, but its log starts at %d", table.End(), start)
-		}
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.inherited = table
-	return nil
-}
-
-// storeBoundsAndTable stores the bounds of a log that restarts at b.Start, and returns the producer table for that
-// offset. An inherited table is stored first, so that no crash leaves the new start without it. Recovery deletes the
-// table's file if the crash came before the bounds were stored.
-func (l *Log) storeBoundsAndTable(_ permit.Permit, b logfile.Bounds) (*producer.Table, error) {
-	l.mu.Lock()
-	table := l.mu.inherited
-	l.mu.inherited = nil
-	l.mu.Unlock()
-	if table == nil || table.End() != b.Start {
-		return producer.NewAt(b.Start), l.storeBounds(b)
-	}
-	if err := vfs.WriteFile(l.fsys, logfile.Path(l.dir, b.Start, logfile.SuffixWindow), table.EncodeWindow()); err != nil {
-		return nil, err
-	}
-	l.disk.windows = insertOffset(l.disk.windows, b.Start)
-	if err := l.storeBounds(b); err != nil {
-		_ = l.removeTables(l.End()) // The log continues from its old end, and has to write its own tables.
-		return nil, err
-	}
-	return table, nil
 }
 
 // Tier says what the store has of a partition whose local log has lost records. The zero value is for a partition that

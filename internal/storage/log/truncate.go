@@ -110,13 +110,16 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 	if err := l.truncateFile(allowed, s, position); err != nil {
 		return err
 	}
+	if err := l.reloadTable(end); err != nil {
+		return err
+	}
+	if err := l.syncWindowsFor(l.Start()); err != nil { // The log may be empty now.
+		return err
+	}
 	if ends {
 		if err := l.rollAtTruncation(allowed, s, position, end); err != nil {
 			return err
 		}
-	}
-	if err := l.reloadTable(end); err != nil {
-		return err
 	}
 	if err := l.transactions.truncateIndex(s); err != nil {
 		return err

@@ -46,7 +46,8 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 }
 
 // writeWindows puts windows on disk, unsynced: each has a checksum, and one that
-// is lost or torn costs the next start a longer read. The caller has the turn.
+// is lost or torn costs the next start a longer read. Only the one at the log start is
+// durable, because no read can replace it. The caller has the turn.
 func (l *Log) writeWindows(windows []encodedWindow) error {
 	for _, w := range windows {
 		if w.snapshot != nil {
@@ -55,7 +56,11 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 			}
 			l.disk.snapshots = insertOffset(l.disk.snapshots, w.end)
 		}
-		if err := writePlain(l.fsys, logfile.Path(l.dir, w.end, logfile.SuffixWindow), w.window); err != nil {
+		write := writePlain
+		if w.end == l.disk.bounds.Start {
+			write = vfs.WriteFile
+		}
+		if err := write(l.fsys, logfile.Path(l.dir, w.end, logfile.SuffixWindow), w.window); err != nil {
 			return err
 		}
 		l.disk.windows = insertOffset(l.disk.windows, w.end)
@@ -63,37 +68,64 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 	return nil
 }
 
-// syncWindowFor makes the window at the base of the segment with the offset `start` durable, before the log starts there. The
-// next recovery drops the earlier segments, and would otherwise forget their producers after a crash. A full disk is no error,
-// because it must not prevent a deletion. The caller has the turn.
-func (l *Log) syncWindowFor(start kafka.Offset) error {
+// syncWindowsFor makes the producer state durable that must outlast the records below the offset `start`. Recovery drops a
+// segment as soon as the next one begins at or below the log start. So it needs the window at the base of the segment with
+// that offset. If the log ends there, it also needs the window at the end, where any roll may begin a segment.
+//
+// A full disk is no error, because it must not prevent a deletion. The caller has the turn.
+func (l *Log) syncWindowsFor(start kafka.Offset) (err error) {
 	if !l.StoresChecksums() {
 		return nil
 	}
 	l.mu.Lock()
-	base := l.mu.segments[0].base
-	for _, s := range l.mu.segments {
-		if s.base <= start {
-			base = s.base
-		}
-	}
-	isNeeded := base > l.mu.start && l.mu.table.HasBatchBelow(base)
-	pending := slices.DeleteFunc(slices.Clone(l.mu.windows), func(w encodedWindow) bool { return w.end != base })
+	base, end, oldStart := floorSegment(l.mu.segments, start).base, l.mu.end, l.mu.start
 	l.mu.Unlock()
-	if !isNeeded {
-		return nil
+	if base > oldStart {
+		err = l.syncWindowAt(base)
 	}
-	err := l.writeWindows(pending) // Its batches need not be synced, because they are deleted next.
-	if err == nil && slices.Contains(l.disk.windows, base) {
-		l.mu.Lock()
-		l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end == base })
-		l.mu.Unlock()
-		err = syncFile(l.fsys, logfile.Path(l.dir, base, logfile.SuffixWindow))
+	if err == nil && start == end && base < end {
+		err = l.syncWindowAt(end)
 	}
 	if err != nil && !harmless(err) {
 		return l.broken(err)
 	}
 	return nil
+}
+
+// remembersDeleted reports whether the producer table has a batch below the log start, and may be stored with its checksum.
+func (l *Log) remembersDeleted() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.StoresChecksums() && l.mu.table.HasBatchBelow(l.mu.start)
+}
+
+// syncWindowAt makes the window at a batch boundary durable. Its batches must be deleted or in sealed segments.
+func (l *Log) syncWindowAt(at kafka.Offset) error {
+	l.mu.Lock()
+	isNeeded := l.mu.table.HasBatchBelow(at)
+	if isNeeded && at == l.mu.end && at != l.activeLocked().base {
+		l.encodeWindowLocked(false)
+	}
+	isAt := func(w encodedWindow) bool { return w.end == at }
+	pending := slices.DeleteFunc(slices.Clone(l.mu.windows), func(w encodedWindow) bool { return !isAt(w) })
+	l.mu.Unlock()
+	if !isNeeded {
+		return nil
+	}
+	if len(pending) == 0 {
+		if _, err := l.readWindow(at); err != nil { // It was dropped from memory, or a crash has lost it.
+			l.mu.Lock()
+			pending = []encodedWindow{{end: at, window: l.producersToEncodeLocked().Below(at).EncodeWindow()}}
+			l.mu.Unlock()
+		}
+	}
+	if err := l.writeWindows(pending); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.mu.windows = slices.DeleteFunc(l.mu.windows, isAt)
+	l.mu.Unlock()
+	return errors.Join(syncFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow)), l.fsys.SyncDir(l.dir), l.pruneWindows())
 }
 
 func syncFile(fsys vfs.FS, name string) error {
@@ -133,16 +165,17 @@ const windowsKept = 4
 
 // pruneWindows removes windows that no cut will need: those strictly inside
 // segments, but for the newest ones. Those at segment bases stay with their
-// segment. The caller has the turn.
+// segment, and so does the last one up to the log start; see ForgetBelow. The caller has the turn.
 func (l *Log) pruneWindows() error {
 	l.mu.Lock()
 	bases := make([]kafka.Offset, len(l.mu.segments))
 	for i, s := range l.mu.segments {
 		bases[i] = s.base
 	}
+	start := l.mu.start
 	l.mu.Unlock()
 	keep := func(list []kafka.Offset, i int) bool {
-		if len(list)-i <= windowsKept {
+		if len(list)-i <= windowsKept || list[i] <= start && start < list[i+1] {
 			return true
 		}
 		_, atBase := slices.BinarySearch(bases, list[i])
@@ -176,21 +209,27 @@ func (l *Log) prune(list []kafka.Offset, suffix string, keep func([]kafka.Offset
 // the first segment: all of it has to be read. Kafka's .snapshot files would save
 // that, and lack the batches before the last one, whose retries would be refused.
 func (l *Log) loadTable(limit, first kafka.Offset) (t *producer.Table, unreadable []string) {
-	now := l.now()
-	for i := len(l.disk.windows) - 1; i >= 0; i-- {
-		end := l.disk.windows[i]
+	for _, end := range slices.Backward(l.disk.windows) {
 		if end > limit || end < first {
 			continue
 		}
-		name := logfile.Path(l.dir, end, logfile.SuffixWindow)
-		b, err := vfs.ReadSmall(l.fsys, name, logfile.WindowTableMax)
-		if err == nil {
-			t, err = producer.DecodeWindow(b, now)
-		}
-		if err == nil && t.End() == end {
+		if t, err := l.readWindow(end); err == nil {
 			return t, unreadable
 		}
-		unreadable = append(unreadable, name)
+		unreadable = append(unreadable, logfile.Path(l.dir, end, logfile.SuffixWindow))
 	}
 	return producer.NewAt(first), unreadable
+}
+
+// readWindow returns the stored table that reflects the log up to an offset.
+func (l *Log) readWindow(end kafka.Offset) (*producer.Table, error) {
+	b, err := vfs.ReadSmall(l.fsys, logfile.Path(l.dir, end, logfile.SuffixWindow), logfile.WindowTableMax)
+	if err != nil {
+		return nil, err
+	}
+	t, err := producer.DecodeWindow(b, l.now())
+	if err == nil && t.End() != end {
+		err = fmt.Errorf("the producer state with the name %d is for offset %d", end, t.End())
+	}
+	return t, err
 }
