@@ -12,3 +12,13 @@ func (p *Partition) ISRProposal() (isr.Proposal, bool) {
 	}
 	return p.mu.lead.Outstanding()
 }
+
+// SkipPushWarmUp lets a leader begin to push without waiting for a run of small appends.
+func (p *Partition) SkipPushWarmUp() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.pushes == nil {
+		p.mu.pushes = &pushState{}
+	}
+	p.mu.pushes.run, p.mu.pushes.last = pushAfter, p.clock.Now()
+}

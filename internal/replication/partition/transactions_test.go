@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -84,6 +85,26 @@ func (n *node) wantCommitted(end kafka.Offset, aborted ...log.Aborted) {
 func (n *node) remake(storage partition.Storage, faults partition.Faults) {
 	n.Partition = partition.New(partition.Options{Topic: "t", ID: topicID, Self: n.id, Log: n.Log(), Storage: storage,
 		Clock: n.c.clock, Config: &n.c.settings, Faults: faults, FullFollowers: &n.c.fullFollowers})
+}
+
+// verdict is a tester that keeps the first finding and ends the world with it.
+type verdict struct {
+	*testing.T
+	found    string
+	cleanups []func()
+}
+
+// Cleanup implements tester. A world's disks are in memory and go with it.
+func (v *verdict) Cleanup(f func()) { v.cleanups = append(v.cleanups, f) }
+
+type ended struct{}
+
+func (v *verdict) Errorf(format string, args ...any) { v.end(fmt.Sprintf(format, args...)) }
+func (v *verdict) Fatalf(format string, args ...any) { v.end(fmt.Sprintf(format, args...)) }
+func (v *verdict) Fatal(args ...any)                 { v.end(fmt.Sprint(args...)) }
+func (v *verdict) end(what string) {
+	v.found = what
+	panic(ended{})
 }
 
 // findingOf runs `world` until its first failure, and returns the failure message, or "" if there is none.

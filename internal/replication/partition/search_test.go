@@ -1,0 +1,78 @@
+package partition_test
+
+// The search shows that no short history loses, doubles or invents a record. It runs sequences of events on three real
+// partitions, logs and data directories. After each one it heals everything, compares each replica with the committed records,
+// lets each lead, and has every producer repeat its last batches.
+//
+// A sequence is one line, such as "send:p kill:A send:q+ trim:1+". A, B and C are the brokers, and A leads at first. A plus
+// means that all live followers catch up after the event. search_events_test.go lists the events. This prints the replicas
+// after each event of a line:
+//
+//	go test ./internal/replication/partition -run 'TestSearch$' -v -line 'send:p kill:A send:q+ trim:1+'
+
+import (
+	"flag"
+	"os"
+	"testing"
+	"time"
+)
+
+var (
+	lineFlag     = flag.String("line", "", "TestSearch replays this sequence only")
+	alphabetFlag = flag.String("events", "basic", `the events of TestSearch: "basic", "all", or a list`)
+	openingFlag  = flag.String("opening", "", "the events with which every sequence of TestSearch begins")
+	depthFlag    = flag.Int("depth", 4, "the number of events after the opening")
+	failuresFlag = flag.Int("failures", 2, "the most failures in a sequence")
+	walkFlag     = flag.Duration("walk", 0, "for how long TestSearch_Random runs; 0 means a fixed number of seeds")
+	seedFlag     = flag.Uint64("first-seed", 0, "the first seed of TestSearch_Random")
+	mutantFlag   = flag.String("mutant", "", "the name of a rule that both searches break on purpose")
+)
+
+const (
+	basicEvents = "send:p send:q+ send:qq+ send:t+ commit+ kill:X start:X trim:N"
+	allEvents   = basicEvents + " send:t send:nn+ abort commit resend tombstone+ filler sync fetch:X copy:X late-response:X deliver push" +
+		" elect:X evict:N retain checkpoint drop compact reap expire restart:X snapshot:X power:X stall:X blackout:X wipe:X restore:X" +
+		" force:X fill kill:X@ power:X@ lag alter deafen:X misdirect:X"
+	// rareEvents are drawn only at random. Most are variants of others.
+	rareEvents = " send:p+ send:pp send:q send:tt+ send:n abort+ resend+ tombstone filler+ trim:N+ evict:N+ retain+ start:X+ elect:X+" +
+		" report:X late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X"
+	settingEvents = "min-isr-1 txn-v1 internal padded"
+)
+
+func (s *search) failWithFindings(t *testing.T) {
+	t.Helper()
+	for _, line := range s.shortestFirst() {
+		t.Errorf("-line '%s'\n%s: %s", line, s.findings[line].kind, s.findings[line].text)
+	}
+	if t.Failed() {
+		t.Logf("failed sequences by kind: %v", s.counts)
+	}
+}
+
+func TestSearch(t *testing.T) {
+	if *lineFlag != "" {
+		found, isPossible := replay(mutantNamed(t, *mutantFlag), parseSequence(*lineFlag), os.Stdout)
+		if found.kind != "" || !isPossible {
+			t.Fatalf("%s: %s (every event could happen: %t)", found.kind, found.text, isPossible)
+		}
+		return
+	}
+	events := *alphabetFlag
+	if named, ok := map[string]string{"basic": basicEvents, "all": allEvents}[events]; ok {
+		events = named
+	}
+	s := &search{failuresMax: *failuresFlag, mutant: mutantNamed(t, *mutantFlag)}
+	s.exhaust(parseSequence(*openingFlag), parseAlphabet(events), *depthFlag)
+	t.Logf("depth %d: %d sequences, %d states, %d findings", *depthFlag, s.sequences, s.states, len(s.findings))
+	s.failWithFindings(t)
+}
+
+func TestSearch_Random(t *testing.T) {
+	s, began := &search{failuresMax: *failuresFlag, mutant: mutantNamed(t, *mutantFlag)}, time.Now()
+	settings, alphabet := parseSequence(settingEvents), parseAlphabet(allEvents+rareEvents)
+	for seed := *seedFlag; s.sequences < 300 || time.Since(began) < *walkFlag; seed++ {
+		s.walk(seed, settings, alphabet, 8+int(seed%17))
+	}
+	t.Logf("%d random sequences from seed %d, %d findings", s.sequences, *seedFlag, len(s.findings))
+	s.failWithFindings(t)
+}
