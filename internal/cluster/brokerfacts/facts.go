@@ -18,6 +18,8 @@ type Facts struct {
 	Disk           *Disk             `json:"disk,omitempty"`
 	// DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
 	DemotedLag DemotedLag `json:"left_out,omitzero"`
+	// Diverged describes the replicas on this broker that are offline because they have diverged.
+	Diverged DivergedReplicas `json:"diverged,omitzero"`
 	// BrokerLinks lists the links to other members that are not known to be healthy, and the links to fenced members.
 	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
 	// UsesLegacyChannel is true while a connection with another broker is encrypted without TLS.
