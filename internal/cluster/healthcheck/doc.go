@@ -30,6 +30,7 @@
 //	writes.go           why writes to one partition wait or are refused
 //	checks.go           problems that a broker finds in the metadata
 //	disk.go             hung and stalled disks
+//	diverged.go         which out-of-sync replicas do not catch up by themselves
 //	demoted.go          slow and demoted brokers
 //	share_groups.go     why a share group is stuck, and the fix
 //	missed.go           when missed records call for a warning

@@ -204,6 +204,9 @@ func (h *Health) fencedButListening(b Broker) {
 func (h *Health) check(b Broker, c finding.Finding) {
 	switch {
 	case h.repeats(c):
+	// The leaders count a diverged replica as one that is catching up, so their figures would mislead.
+	case c.Kind == finding.Demoted && b.Has(finding.Diverged):
+		h.add(c.Kind, "%s; its diverged replicas do not catch up by themselves", c.Text)
 	case c.Kind == finding.Demoted:
 		h.add(c.Kind, "%s; %s", c.Text, describeDemotedLag(h.demotedLag))
 	// The controller reports these about another broker, so the reporter's name is omitted.

@@ -303,13 +303,18 @@ func (j *stopChecker) checkRemainingReplicas(p Partition, left []kafka.BrokerID)
 
 // adviceFor returns advice on how to keep a partition writable while the requested brokers are stopped.
 func (j *stopChecker) adviceFor(p Partition, left, others []kafka.BrokerID) string {
+	missing := filterIDs(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) })
+	diverged := filterIDs(missing, func(id kafka.BrokerID) bool { return j.members[id].mayHaveDiverged(p.TopicPartition) })
 	switch impact := stopImpactOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || impact == impactNone:
 		return "`holdfast cluster health` says what to do"
+	case impact == impactTemporary && len(others)-len(diverged) < p.MinISR:
+		why, advice := risk.ExplainDiverged(diverged)
+		return why + ": " + advice
 	case impact == impactTemporary && len(j.links.broken.Among(p.Replicas)) > 0:
 		return j.links.repairAdvice(j.links.broken, p.Replicas)
 	case impact == impactTemporary:
-		return j.recoveryAdvice(filterIDs(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
+		return j.recoveryAdvice(filterIDs(missing, func(id kafka.BrokerID) bool { return !slices.Contains(diverged, id) }))
 	case len(p.Replicas) > p.MinISR:
 		return "stop fewer of them at once"
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
@@ -38,8 +39,10 @@ type StoppingBroker struct {
 	// Unavailable lists the brokers that are live according to the metadata, but do not reply, are shutting down
 	// too, or cannot store records.
 	Unavailable []kafka.BrokerID
-	Voters      []kafka.BrokerID
-	Broken      reach.Broken
+	// Diverged holds the diverged replicas that other brokers have reported. A replica that is not listed is waited for.
+	Diverged map[kafka.BrokerID]brokerfacts.DivergedReplicas
+	Voters   []kafka.BrokerID
+	Broken   reach.Broken
 }
 
 // Wait works out whether, and for what, the broker should wait before it shuts down.
@@ -60,6 +63,8 @@ func (s StoppingBroker) Wait(image *meta.Image) (w StopWait) {
 			later = filterIDs(p.Target(), stays)
 		}
 		later = s.Broken.Reached(p.Leader, later) // Replicas that cannot reach the leader will not catch up.
+		tp := kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
+		later = filterIDs(later, func(id kafka.BrokerID) bool { return !s.Diverged[id].Lists(tp) })
 		need := p.MinISR
 		// Wait for a demoted broker too, so that its slowness does not leave the partition with a single in-sync
 		// replica.
@@ -70,7 +75,7 @@ func (s StoppingBroker) Wait(image *meta.Image) (w StopWait) {
 			continue
 		}
 		if w.Partitions++; w.Partitions == 1 {
-			w.First = kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
+			w.First = tp
 		}
 		w.CountedOn = union(w.CountedOn, later)
 		w.Awaited = union(w.Awaited, filterIDs(later, func(id kafka.BrokerID) bool { return !slices.Contains(p.ISR, id) }))

@@ -87,6 +87,14 @@ func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	return strings.Join(whys, ", and "), strings.Join(steps, ", and ")
 }
 
+// ExplainDiverged returns a description of brokers with diverged replicas, and advice on what to do. The steps depend on
+// why a replica has diverged, so the advice points to the broker's own finding, which has them.
+func ExplainDiverged(ids []kafka.BrokerID) (why, advice string) {
+	who := brokers(sorted(ids), "and")
+	return "a replica on " + who + " has diverged, and does not catch up by itself",
+		"keep the data directory of " + who + ", and take the steps in the `diverged` line of `holdfast cluster health`"
+}
+
 // whyBehind returns a description of running brokers that are out of sync, and advice on how to bring them back
 // into the ISR.
 func (m members) whyBehind(behind []kafka.BrokerID) (why, advice string) {

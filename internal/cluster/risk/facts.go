@@ -105,8 +105,11 @@ type Partition struct {
 	Leader        kafka.BrokerID // Leader is kafka.NoBroker if there is none.
 	Replicas, ISR []kafka.BrokerID
 	// ELR lists the eligible leader replicas, which are outside the ISR but have every committed record.
-	ELR    []kafka.BrokerID
-	MinISR int // MinISR is 0 if unknown.
+	ELR []kafka.BrokerID
+	// Diverged lists the replicas outside the ISR that must be taken to have diverged. It is empty in an assessment from
+	// the metadata alone.
+	Diverged []kafka.BrokerID
+	MinISR   int // MinISR is 0 if unknown.
 	// RefusesFor describes the group in retention.groups whose unread records make the leader reject producers. It
 	// is empty otherwise.
 	RefusesFor string

@@ -139,8 +139,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
 		f.Why, f.Fix = a.explainBrokenLink(first.Replicas)
 		f.Commands = []string{awaitHealth}
 	case finding.OutOfSync:
-		f.Why, f.Fix = a.explainOutOfSync(x.partitions)
-		f.Commands = []string{awaitHealth}
+		f.Why, f.Fix, f.Commands = a.outOfSyncFix(x.partitions)
 	case finding.UnreadRecords:
 		f.Why = "a disk is nearly full, and the topic keeps its records for " + first.RefusesFor
 		f.Fix = "let the group read the records, or free disk space"
@@ -201,21 +200,41 @@ func (a *assessment) addReplicasFix(t *Topic, x weakPartitions) (advice string, 
 	return advice, commands
 }
 
-// explainOutOfSync returns an explanation of which replicas of the partitions are down or out of sync, and advice
-// on what to do.
-func (a *assessment) explainOutOfSync(partitions []Partition) (why, advice string) {
-	var down, behind []kafka.BrokerID
+// outOfSyncFix returns an explanation of which replicas of the partitions are down, behind or diverged, and the advice
+// and the commands that bring them back. While one has diverged, nothing says to wait, because that wait would not end.
+func (a *assessment) outOfSyncFix(partitions []Partition) (why, advice string, commands []string) {
+	var down, behind, diverged []kafka.BrokerID
 	for _, p := range partitions {
 		for _, id := range p.Replicas {
 			switch {
 			case !a.members.stores(id):
 				down = append(down, id)
+			case slices.Contains(p.Diverged, id):
+				diverged = append(diverged, id)
 			case !slices.Contains(p.ISR, id):
 				behind = append(behind, id)
 			}
 		}
 	}
 	down, behind = sorted(down), sorted(behind)
+	if len(diverged) == 0 {
+		why, advice = a.explainOutOfSync(partitions, down, behind)
+		return why, advice, []string{awaitHealth}
+	}
+	why, advice = ExplainDiverged(diverged)
+	if len(behind) > 0 {
+		why = brokersAre(behind, "not in sync") + "; " + why
+	}
+	if len(down) > 0 {
+		whyDown, restart := a.members.whyDown(down)
+		why, advice = whyDown+"; "+why, restart+"; "+advice
+	}
+	return why, advice, []string{shell.Holdfast("cluster health").String()}
+}
+
+// explainOutOfSync returns an explanation of why the brokers `down` and `behind` are missing from the partitions' ISRs,
+// and advice on what to do.
+func (a *assessment) explainOutOfSync(partitions []Partition, down, behind []kafka.BrokerID) (why, advice string) {
 	switch {
 	case len(down) > 0 && len(behind) > 0:
 		why, advice = a.members.whyDown(down)

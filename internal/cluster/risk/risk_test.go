@@ -90,6 +90,8 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 			cluster("a", "a", "b", "c"), ids{1, 3, 4}),
 		"can stop out-of-sync: writes stop if broker 1 or 2 goes down: stop no broker": three(
 			func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.ISR = ids{1, 2} }),
+		"can stop out-of-sync: writes stop if broker 1 or 2 goes down: keep the data directory of broker 3": three(
+			func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.ISR, p.Diverged = ids{1, 2}, ids{3} }),
 		"can lose temporary-directories": three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
 			c.Members[0].Temporary, c.Members[1].Temporary, c.Members[2].Temporary = true, true, true
 		}),

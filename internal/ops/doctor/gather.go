@@ -24,7 +24,7 @@ import (
 // Gather builds the facts for a risk assessment from a cluster survey, and fetches the topic settings and eligible
 // leader replicas that the survey lacks. It does not include producers or groups.
 func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m kadm.Metadata) risk.Cluster {
-	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
+	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen), Unknown: slices.Clone(seen.Unanswered),
 		NoController: seen.NoController || len(seen.Controllers) == 0 && healthcheck.NoController(seen.Brokers) != ""}
 	c.Broken = reach.BrokenOf(seen.BrokenLinks())
 	addSettings(ctx, cl, c.Topics)
@@ -82,14 +82,14 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	return list
 }
 
-func topicsOf(partitions []healthcheck.Partition) (list []risk.Topic) {
-	for _, p := range partitions {
+func topicsOf(seen *healthcheck.Cluster) (list []risk.Topic) {
+	for _, p := range seen.Partitions {
 		if len(list) == 0 || list[len(list)-1].Name != p.Topic {
 			list = append(list, risk.Topic{Name: p.Topic, RetentionMs: -1, RetentionBytes: -1})
 		}
 		t := &list[len(list)-1]
 		t.Partitions = append(t.Partitions, risk.Partition{Index: p.Partition, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
-			MinISR: p.MinISR, RefusesFor: p.RefusesFor})
+			MinISR: p.MinISR, RefusesFor: p.RefusesFor, Diverged: seen.DivergedReplicas(p)})
 	}
 	return list
 }
