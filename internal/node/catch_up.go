@@ -30,7 +30,8 @@ func (n *Node) measureCatchUp(ctx context.Context, progress *atomic.Pointer[stri
 	}
 }
 
-// bytesToCatchUp returns by how many bytes this broker's out-of-sync replicas are smaller than their leaders' logs.
+// bytesToCatchUp returns by how many bytes this broker's out-of-sync replicas are smaller than their leaders' logs. It
+// leaves out diverged replicas, which copy nothing.
 func (n *Node) bytesToCatchUp(ctx context.Context) (left int64, known bool) {
 	self := n.dir.Identity().NodeID
 	ownSizes := map[kafka.BrokerID]map[kafka.TopicIDPartition]int64{} // The outer key is the partition's leader.
@@ -38,7 +39,7 @@ func (n *Node) bytesToCatchUp(ctx context.Context) (left int64, known bool) {
 		if t.Deleted != nil || state.InSync(self) || state.Leader == kafka.NoBroker {
 			continue
 		}
-		if p, _ := n.broker.ByID(t.ID, state.Index); p != nil {
+		if p, _ := n.broker.ByID(t.ID, state.Index); p != nil && divergence(p) == nil {
 			if ownSizes[state.Leader] == nil {
 				ownSizes[state.Leader] = map[kafka.TopicIDPartition]int64{}
 			}

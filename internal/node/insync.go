@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -43,7 +45,7 @@ func (n *Node) watchInSync(ctx context.Context) {
 		n.insync.Store(check)
 		pause := insyncLook
 		switch {
-		case check == nil && n.isAdmitted(image) && n.notInSync(image, false, near...).replicas == 0: // until then not every log is open
+		case check == nil && n.isAdmitted(image) && n.notInSync(image, false, near...).isEmpty(): // until then not every log is open
 			return
 		case check == nil || check.Severity == finding.Warning || image.IsDemoted(n.dir.Identity().NodeID):
 			pause = insyncSlow
@@ -67,7 +69,12 @@ type unsynced struct {
 	leader        kafka.BrokerID // of the first one
 	closed        bool           // its log does not open
 	progress      string         // the bytes left to copy and the estimated time; empty: not known
+	// diverged names the replicas that are offline because they have diverged. The fields above leave them out, except
+	// for `all`. They also delay readiness, so that a rolling restart does not stop a second replica.
+	diverged []string
 }
+
+func (u unsynced) isEmpty() bool { return u.replicas == 0 && len(u.diverged) == 0 }
 
 // notInSync counts the replicas here that are to come into the ISR; led: only those that
 // another broker leads. One that does not open or lacks records is none of them, whatever the
@@ -92,6 +99,11 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 			led && (p.Leader == kafka.NoBroker || p.Leader == self) {
 			continue
 		}
+		replica, _ := n.broker.ByID(t.ID, p.Index)
+		if replica != nil && divergence(replica) != nil {
+			u.diverged = append(u.diverged, fmt.Sprintf("%s-%d", t.Name, p.Index))
+			continue
+		}
 		if u.replicas == 0 {
 			u.first, u.leader, u.closed = fmt.Sprintf("%s-%d", t.Name, p.Index), p.Leader, closed
 		}
@@ -100,11 +112,8 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 	return u
 }
 
-// check is what health says of them; nil: nothing.
-func (u unsynced) check(wait, left time.Duration) *finding.Finding {
-	if u.replicas == 0 {
-		return nil
-	}
+// describeBehind describes the replicas that have not diverged, and their progress.
+func (u unsynced) describeBehind() string {
 	text := fmt.Sprintf("%d of %d replicas here are not in sync yet: %s", u.replicas, u.all, u.first)
 	switch {
 	case u.closed:
@@ -117,6 +126,23 @@ func (u unsynced) check(wait, left time.Duration) *finding.Finding {
 	if u.progress != "" {
 		text += "; " + u.progress
 	}
+	return text
+}
+
+// check is what health says of them; nil: nothing.
+func (u unsynced) check(wait, left time.Duration) *finding.Finding {
+	if u.isEmpty() {
+		return nil
+	}
+	var texts []string
+	if u.replicas > 0 {
+		texts = append(texts, u.describeBehind())
+	}
+	if len(u.diverged) > 0 {
+		texts = append(texts, fmt.Sprintf("%d of %d replicas here have diverged, and do not catch up by themselves: %s. Take the "+
+			"steps in the `diverged` line", len(u.diverged), u.all, healthcheck.ListNames(u.diverged)))
+	}
+	text := strings.Join(texts, "; ")
 	if left > 0 {
 		return new(finding.CatchingUp.Newf("%s; in %s this broker is ready without them (ready.in.sync.wait.ms)", text,
 			units.DurationRoundedUp(left)))

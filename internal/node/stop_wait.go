@@ -2,10 +2,10 @@ package node
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/reach"
@@ -64,19 +64,19 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 	n.announceStop(ctx)
 	began, said := n.o.Env.Clock.Now(), false
 	for {
-		w := n.waitBeforeStop(nil)
+		w := n.waitBeforeStop(healthcheck.StoppingBroker{})
 		if !w.Helps() && !said {
 			return
 		}
 		if w.Helps() {
 			s.now.Store(&activeStopWait{w.String(), end})
 		}
-		unfit := n.unreliableBrokers(ctx, w.CountedOn)
+		reported := n.askBeforeStop(ctx, w.CountedOn)
 		if w.Helps() && ctx.Err() != nil {
 			n.o.Log.Warn("stopping without waiting any longer: "+w.String(), "waited", n.o.Env.Clock.Since(began))
 			return
 		}
-		if w = n.waitBeforeStop(unfit); !w.Helps() || n.life.IsIsolated() {
+		if w = n.waitBeforeStop(reported); !w.Helps() || n.life.IsIsolated() {
 			n.o.Log.Info("going on with the stop: no replica that is catching up is needed for writes",
 				"waited", n.o.Env.Clock.Since(began))
 			return
@@ -92,10 +92,11 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 }
 
 // waitBeforeStop determines whether delaying the shutdown would keep partitions writable. It considers both the
-// broken peer links in the metadata and those that this broker has detected itself.
-func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) healthcheck.StopWait {
+// broken peer links in the metadata and those that this broker has detected itself. `s` holds what other brokers have
+// reported, if they were asked.
+func (n *Node) waitBeforeStop(s healthcheck.StoppingBroker) healthcheck.StopWait {
 	image := n.quorum.Image()
-	s := healthcheck.StoppingBroker{Self: n.dir.Identity().NodeID, Unavailable: unfit}
+	s.Self = n.dir.Identity().NodeID
 	s.Broken = image.BrokenPeerLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
@@ -105,22 +106,41 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) healthcheck.StopWait {
 	return w
 }
 
-// unreliableBrokers requests the status of the given brokers, and returns those that do not reply or are not
-// healthy enough to rely on.
-func (n *Node) unreliableBrokers(ctx context.Context, ids []kafka.BrokerID) []kafka.BrokerID {
-	fit := n.brokersWithStatus(ctx, ids, func(s *report.BrokerStatus) bool { return s.Fitness() <= healthcheck.Joining })
-	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return slices.Contains(fit, id) })
+// askBeforeStop requests the status of the given brokers. The result has the brokers that do not reply or are not
+// healthy enough to rely on, and the diverged replicas of the others.
+func (n *Node) askBeforeStop(ctx context.Context, ids []kafka.BrokerID) (s healthcheck.StoppingBroker) {
+	s.Diverged = map[kafka.BrokerID]brokerfacts.DivergedReplicas{}
+	for i, status := range n.statusesOf(ctx, ids) {
+		if status == nil || status.Fitness() > healthcheck.Joining {
+			s.Unavailable = append(s.Unavailable, ids[i])
+			continue
+		}
+		s.Diverged[ids[i]] = status.Diverged
+	}
+	return s
 }
 
 // brokersWithStatus requests the status of the given brokers in parallel, and returns those that reply with a
 // status for which the predicate `is` returns true.
-func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is func(*report.BrokerStatus) bool) []kafka.BrokerID {
+func (n *Node) brokersWithStatus(ctx context.Context, ids []kafka.BrokerID, is func(*report.BrokerStatus) bool) (are []kafka.BrokerID) {
+	for i, status := range n.statusesOf(ctx, ids) {
+		if status != nil && is(status) {
+			are = append(are, ids[i])
+		}
+	}
+	return are
+}
+
+// statusesOf requests the status of the given brokers in parallel. The entry of a broker that does not reply is nil.
+func (n *Node) statusesOf(ctx context.Context, ids []kafka.BrokerID) []*report.BrokerStatus {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, peerStatusTimeout)
 	defer cancel()
-	are := make([]bool, len(ids))
+	statuses := make([]*report.BrokerStatus, len(ids))
 	parallel.Each(len(ids), len(ids), func(i int) {
 		status, err := report.StatusRoute.Read(ctx, peerReports{n, ids[i]})
-		are[i] = err == nil && is(&status)
+		if err == nil {
+			statuses[i] = &status
+		}
 	})
-	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return !are[slices.Index(ids, id)] })
+	return statuses
 }

@@ -39,6 +39,7 @@ func (n *Node) summary() admin.View {
 	n.showReassignments(&v)
 	n.showDemotion(image, &v)
 	n.showLinks(image, &v)
+	v.Facts.Diverged = divergedReplicas(withoutDeleted(n.broker.Partitions()))
 	if v.Quorum.IsLeader {
 		v.Checks = append(v.Checks, finding.Found(healthcheck.FewerReplicas(image), healthcheck.DeletedReplicas(image))...)
 	}
@@ -70,7 +71,8 @@ func (n *Node) outline(image *meta.Image) admin.View {
 }
 
 // facts returns what the running broker states about itself. It must take no lock of a partition, because it is also
-// called while the disk hangs. The method summary adds the peer links and the lag of a demoted broker.
+// called while the disk hangs. The method summary adds the peer links, the diverged replicas and the lag of a
+// demoted broker.
 func (n *Node) facts() brokerfacts.Facts {
 	return brokerfacts.Facts{
 		Machine:           n.o.Config.Machine,
@@ -214,7 +216,7 @@ func (n *Node) checks() []finding.Finding {
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	replicas := withoutDeleted(n.broker.Partitions())
-	out = slices.Concat(out, diverged(replicas), failedReplicas(replicas), deniedFiles(n.broker.Denied()))
+	out = slices.Concat(out, diverged(n.quorum.Image(), n.dir.Identity().NodeID, replicas), failedReplicas(replicas), deniedFiles(n.broker.Denied()))
 	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
 	out = append(out, n.files.checks(n.o.Env.Clock)...)
 	out = append(out, n.serviceChecks()...)

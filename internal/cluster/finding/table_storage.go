@@ -76,13 +76,14 @@ var (
 		Remedy:  "Start a majority of the controllers, or [recover the cluster](../guide/recover.md#recover-from-a-lost-majority)."})
 	OutOfSync = partitions.declare(Kind{Code: "out-of-sync", Severity: Problem, Others: []Severity{CanStop, Stopped, CanLose},
 		Lines:   []string{"a replica is not in sync; writes go on"},
-		Meaning: "A replica is down, behind, or on a full or failed disk.",
-		Remedy:  "Start its broker or free the disk, and stop no other broker. `topic describe` shows the progress."})
+		Meaning: "A replica is down, behind, diverged, or on a full or failed disk.",
+		Remedy: "Start its broker or free the disk, and stop no other broker. `topic describe` shows each replica's state. A diverged " +
+			"replica does not catch up by itself: take the steps in health's `diverged` line."})
 	CatchingUp = partitions.declare(Kind{Code: "catching-up", Severity: NotReady, Others: []Severity{Warning},
 		Check: "replicas", Alert: "HoldfastUnderReplicated",
-		Meaning: "The broker is catching up, and `/readyz` fails for up to ten minutes (`ready.in.sync.wait.ms`). The time left is " +
-			"estimated from the last five minutes.",
-		Remedy: "Stop no other broker."})
+		Meaning: "Replicas have not been in sync since the broker's start, and `/readyz` fails for up to ten minutes " +
+			"(`ready.in.sync.wait.ms`). The time left to copy is estimated from the last five minutes.",
+		Remedy: "Stop no other broker. If a replica has diverged, take the steps in health's `diverged` line."})
 	LogsClosed = partitions.declare(Kind{Code: "logs-closed", Severity: Problem,
 		Check: "logs", Cause: "logs-closed", Alert: "HoldfastPartitionsUnopened",
 		Meaning: "Logs cannot be opened.",
