@@ -14,6 +14,8 @@
 //  3. After the faults have ended, all operations finish within two minutes, and the cluster is healthy.
 //  4. With three racks, writes, commits and reads survive the failure of any one. In other layouts, the doctor knows
 //     which writes stop.
+//  5. What each replica remembers of producers and transactions is true of the committed records, and no replica goes
+//     offline as diverged.
 //
 // Each feature contributes a workload and a check. A feature never imitates anything that a broker does.
 //
@@ -34,6 +36,8 @@
 //	racks_test.go         faults of whole racks, and the trial of each rack's failure
 //	recovery_test.go      faults that destroy replicas: a new disk, a forced recovery
 //	removed_test.go       fault: replicas are removed and added back
+//	replicas_test.go      checks the producers and transactions of every replica, and that none diverges
+//	replicas_cases_test.go  shows that those checks refuse each kind of wrong state
 //	verdicts_test.go      checks the results of health and can-stop
 //	signs_test.go         checks that a retrying producer is never reported as dropping records
 //	topics_test.go        features: plain writes, DeleteRecords, retention, compaction, elections, undeletion

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/record"
 )
 
 // content is the committed records of a partition.
@@ -110,11 +112,7 @@ func listOffset(ctx context.Context, leader *kgo.Broker, topic string, partition
 // fetch returns the records from an offset on, and the offset to go on with. It waits only for evicted records.
 func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic, partition int32, at int64) (
 	got kgo.FetchPartition, next int64, _ error) {
-	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, at, 1<<20
-	q := kmsg.NewPtrFetchRequest()
-	q.IsolationLevel = 1
-	q.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	q := fetchRequest(t, partition, at)
 	how := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: partition, Offset: at, IsolationLevel: kgo.ReadCommitted()}
 	for ; ; q.MinBytes, q.MaxWaitMillis = 1, 3000 {
 		answer, err := q.RequestWith(ctx, leader)
@@ -129,4 +127,25 @@ func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic
 			return got, next, got.Err
 		}
 	}
+}
+
+func fetchRequest(t kmsg.MetadataResponseTopic, partition int32, at int64) *kmsg.FetchRequest {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, at, 1<<20
+	q := kmsg.NewPtrFetchRequest()
+	q.IsolationLevel = 1
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	return q
+}
+
+// headersOf returns the headers of a sequence of whole batches.
+func headersOf(batches []byte) (headers []record.Header, _ error) {
+	for len(batches) > 0 {
+		h, err := record.ParseHeader(batches)
+		if err != nil {
+			return nil, err
+		}
+		headers, batches = append(headers, h), batches[min(h.Size(), len(batches)):]
+	}
+	return headers, nil
 }

@@ -74,7 +74,7 @@ func (w *world) newShapedSite(name string, shape shape, settings ...string) *sit
 		if slices.Contains(settings, "GSSAPI") {
 			own = append(own, "listeners", "PLAINTEXT://"+address+",SASL_PLAINTEXT://"+b.Host+kerberosPort)
 		}
-		b.Options = node.Options{DataDir: dataDir, Version: "test", Secret: secret, Log: w.logOf(b.Host), Faults: w.planted}
+		b.Options = node.Options{DataDir: dataDir, Version: "test", Secret: secret, Log: w.watchedLogOf(b.Host), Faults: w.planted}
 		switch {
 		case w.hasRacks:
 			own = append(own, "broker.rack", b.Host)
@@ -131,6 +131,18 @@ func (s *site) members() []*broker { return slices.Concat(s.brokers, s.controlle
 // others returns all members except b.
 func (s *site) others(b *broker) []*broker {
 	return slices.DeleteFunc(s.members(), func(other *broker) bool { return other == b })
+}
+
+// running returns the processes of the brokers that serve requests. Any goroutine may peek into them, also after they
+// have ended.
+func (s *site) running() map[*broker]*node.Node {
+	nodes := map[*broker]*node.Node{}
+	for _, b := range s.brokers {
+		if n, err := b.Node(); err == nil {
+			nodes[b] = n
+		}
+	}
+	return nodes
 }
 
 func (s *site) start() {

@@ -34,6 +34,7 @@ type stream struct {
 	entries []*entry // in the order in which they were sent
 	byValue map[history.Value]*entry
 	readers history.Reader
+	written map[int32]*writeLog // by partition
 }
 
 // entry is one record that was sent.
@@ -74,7 +75,8 @@ func (s *site) newStream(topic string, partitions int32, settings ...string) *st
 
 // streamOf returns the stream of a topic that exists and is empty.
 func (s *site) streamOf(topic string, partitions int32) *stream {
-	return &stream{w: s.w, site: s, topic: topic, partitions: partitions, checker: history.New(), byValue: map[history.Value]*entry{}}
+	return &stream{w: s.w, site: s, topic: topic, partitions: partitions, checker: history.New(), byValue: map[history.Value]*entry{},
+		written: map[int32]*writeLog{}}
 }
 
 // lasting creates a stream in the main cluster whose topic is never deleted, so that other features may operate on
@@ -136,6 +138,7 @@ func (s *stream) send(c *kgo.Client, writer history.Writer, partition int32, dic
 		if err != nil {
 			s.w.fail("%s: %v has failed with an error that the producer does not retry: %v", s.topic, e, err)
 		}
+		s.noteWritten(r)
 		s.acknowledge(e, r.Offset)
 	})
 }

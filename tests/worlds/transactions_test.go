@@ -65,7 +65,13 @@ func (s *stream) transact(c *kgo.Client, writer history.Writer, dice *rand.Rand)
 	for i := range s.partitions + dice.Int32N(4) {
 		e, r := s.next(writer, i%s.partitions, dice)
 		entries, records = append(entries, e), append(records, r)
-		c.Produce(ctx, r, written.Promise())
+		promise := written.Promise()
+		c.Produce(ctx, r, func(r *kgo.Record, err error) {
+			if err == nil {
+				s.noteWritten(r)
+			}
+			promise(r, err)
+		})
 	}
 	err := c.Flush(ctx)
 	if err == nil {

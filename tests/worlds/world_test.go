@@ -138,6 +138,7 @@ func (w *world) run(p plan) {
 	endLoads()
 	w.tasks.Wait()
 
+	w.judgeReplicas()
 	w.handLeadershipsTo(w.main.broker(w.dice("last leader").IntN(replicasEach)))
 	for i, judge := range judges {
 		w.note("the judge of %s begins", p.features[i].name)
