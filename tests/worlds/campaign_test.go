@@ -92,9 +92,7 @@ func TestWorlds(t *testing.T) {
 	sizetest.Slow(t)
 	c, began := campaignOfEnvironment(t), time.Now()
 	c.run(t)
-	for _, f := range c.findings {
-		t.Errorf("seed %d: %s\n  its trace: %s\n  again: %s", f.seed, f.text, f.dir, c.again(f.seed))
-	}
+	c.report(t)
 	pairs := c.pairs()
 	if rarest := pairs[0]; len(c.ended) >= worldsFull && rarest.worlds == 0 {
 		t.Errorf("%s and %s have never met", rarest.one, rarest.other)
@@ -105,6 +103,14 @@ func TestWorlds(t *testing.T) {
 		result.Acknowledged += o.Acknowledged
 	}
 	rig.Record(t, result)
+}
+
+// report fails the test for each finding.
+func (c *campaign) report(t *testing.T) {
+	t.Helper()
+	for _, f := range c.findings {
+		t.Errorf("seed %d: %s\n  its trace: %s\n  again: %s", f.seed, f.text, f.dir, c.again(f.seed))
+	}
 }
 
 // again returns the shell command that reruns the world with this seed 20 times.

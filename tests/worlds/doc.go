@@ -36,11 +36,13 @@
 //	racks_test.go         faults of whole racks, and the trial of each rack's failure
 //	recovery_test.go      faults that destroy replicas: a new disk, a forced recovery
 //	removed_test.go       fault: replicas are removed and added back
+//	tail_test.go          fault: a leader is deposed with an uncommitted tail, and the topic is trimmed to its end
 //	replicas_test.go      checks the producers and transactions of every replica, and that none diverges
 //	replicas_cases_test.go  shows that those checks refuse each kind of wrong state
 //	verdicts_test.go      checks the results of health and can-stop
 //	signs_test.go         checks that a retrying producer is never reported as dropping records
-//	topics_test.go        features: plain writes, DeleteRecords, retention, compaction, elections, undeletion
+//	topics_test.go        features: plain writes, retention, compaction, elections, undeletion
+//	trims_test.go         feature: DeleteRecords, also into batches and to the log ends of replicas
 //	groups_test.go        feature: consumer groups
 //	added_test.go         feature: partitions are added while groups read with auto.offset.reset=latest
 //	kerberos_test.go      feature: clients that log in with Kerberos tickets

@@ -115,6 +115,7 @@ func faults() []fault {
 		{name: "recovery", needsThree: true, reach: whileWhole, strike: recoverFromOne},
 		{name: "altered-record", reach: whileWhole, strike: alterRecord},
 		{name: "removed-replicas", needsThree: true, reach: whileWhole, strike: removeReplicas},
+		{name: tailFault, reach: whileWhole, strike: strandTail},
 		{name: "failing-store", needs: "backups", strike: failStore},
 		{name: "full-store", needs: "backups", strike: fillStore},
 		{name: "slow-store", needs: "backups", strike: slowStore},

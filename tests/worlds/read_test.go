@@ -138,6 +138,24 @@ func fetchRequest(t kmsg.MetadataResponseTopic, partition int32, at int64) *kmsg
 	return q
 }
 
+// firstBatches returns the log start of partition 0, and the batches that one fetch gets from there.
+func (s *site) firstBatches(ctx context.Context, topic string) (start int64, _ []record.Header, _ error) {
+	t, leader, err := s.leaderOf(ctx, topic, 0)
+	if err != nil {
+		return 0, nil, err
+	}
+	start, err = listOffset(ctx, leader, topic, 0, earliest)
+	if err != nil {
+		return 0, nil, err
+	}
+	answer, err := fetchRequest(t, 0, start).RequestWith(ctx, leader)
+	if err != nil || len(answer.Topics) == 0 {
+		return 0, nil, errors.Join(errors.New("the fetch has no result"), err)
+	}
+	batches, err := headersOf(answer.Topics[0].Partitions[0].RecordBatches)
+	return start, batches, err
+}
+
 // headersOf returns the headers of a sequence of whole batches.
 func headersOf(batches []byte) (headers []record.Header, _ error) {
 	for len(batches) > 0 {

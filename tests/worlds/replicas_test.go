@@ -92,7 +92,7 @@ func (s *stream) noteWritten(r *kgo.Record) {
 
 // writesTo returns the acknowledged writes to a partition. It returns none if the topic has no lasting stream.
 func (w *world) writesTo(at kafka.TopicPartition) []write {
-	streams := w.lastingStreams()
+	streams := slices.Concat(w.lastingStreams(), w.tails)
 	i := slices.IndexFunc(streams, func(s *stream) bool { return s.topic == at.Topic })
 	if i < 0 {
 		return nil

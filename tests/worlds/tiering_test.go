@@ -47,6 +47,7 @@ func beginTiering(w *world) func() {
 	t.ledger = w.lasting("ledger", 1, tieredSettings(dice)...)
 	t.pruned = w.lasting("pruned", 1, append(tieredSettings(dice), "retention.ms", fmt.Sprint(keeps.Milliseconds()))...)
 	t.trims = t.pruned.newTrims()
+	w.trimmed = append(w.trimmed, t.trims)
 	t.pruned.mayLack = func(e *entry, at time.Time) bool { return t.trims.cover(e, at) || at.Sub(e.sent) >= keeps }
 	w.main.createTopic(deadLetters, 1, config.DeadLettersKey, "true")
 
@@ -87,12 +88,13 @@ func beginTiering(w *world) func() {
 // would soon hide a trim that had no effect.
 func (t *tiering) trim(candidates []*entry, dice *rand.Rand) {
 	t.trims.trim(candidates, dice)
+	confirmed := t.trims.confirmed.Load() // Another trim may be confirmed while the leader answers.
 	<-time.After(200 * time.Millisecond)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	start, err := t.w.main.leaderOffset(ctx, t.pruned.topic, earliest)
 	// During a fault, a deposed leader may not know of the trim.
-	if confirmed := t.trims.confirmed.Load(); err == nil && start < confirmed && t.w.calmFor() > 2*time.Second {
+	if err == nil && start < confirmed && t.w.calmFor() > 2*time.Second {
 		t.w.fail("%s starts at %d, after a trim below %d was confirmed", t.pruned.topic, start, confirmed)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -37,60 +36,6 @@ func (s *stream) judgeRemovals(name string) func() {
 		if len(s.judge()) < len(s.acknowledgedBefore(time.Now())) {
 			s.w.meet(name)
 		}
-	}
-}
-
-func beginTrims(w *world) func() {
-	s := w.lasting("trimmed", 1, "segment.bytes", smallSegments)
-	t := s.newTrims()
-	s.mayLack = t.cover
-	s.load()
-	w.repeat("trims", 6*time.Second, func(dice *rand.Rand) { t.trim(s.acknowledgedBefore(time.Now()), dice) })
-	return func() {
-		s.judgeRemovals("trims")()
-		t.judge(w.main)
-	}
-}
-
-// trims remembers the DeleteRecords requests for a topic with one partition.
-type trims struct {
-	s         *stream
-	asked     []trim // guarded by s.mu
-	confirmed atomic.Int64
-}
-
-type trim struct {
-	below int64
-	asked time.Time
-}
-
-func (s *stream) newTrims() *trims { return &trims{s: s} }
-
-// cover reports whether a trim may have deleted record e by the given time. The caller must hold s.mu.
-func (t *trims) cover(e *entry, at time.Time) bool {
-	return slices.ContainsFunc(t.asked, func(x trim) bool { return e.offset < x.below && !x.asked.After(at) })
-}
-
-// trim deletes the records up to one of the candidates.
-func (t *trims) trim(candidates []*entry, dice *rand.Rand) {
-	if len(candidates) == 0 {
-		return
-	}
-	s, below := t.s, oneOf(dice, candidates...).offset+1
-	s.mu.Lock()
-	t.asked = append(t.asked, trim{below, time.Now()})
-	s.mu.Unlock()
-	s.site.operate(fmt.Sprintf("trim %s below %d", s.topic, below), dice, func(ctx context.Context, c *ops.Conn) error {
-		answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
-		return errors.Join(err, answers.Error())
-	})
-	t.confirmed.Store(max(t.confirmed.Load(), below))
-}
-
-// judge fails the world if the topic, or a copy from after the last trim, has trimmed records.
-func (t *trims) judge(at *site) {
-	if start, confirmed := at.read(t.s.topic, 0, 0).start, t.confirmed.Load(); start < confirmed {
-		at.w.fail("%s starts at %d, after a trim below %d was confirmed", t.s.topic, start, confirmed)
 	}
 }
 
@@ -161,18 +106,25 @@ func (s *stream) leadOrder(ctx context.Context, partition int32, leader *broker)
 // elect gives all partitions the preferred replica that leadOrder names, and elects it as leader.
 func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) error {
 	var assignments kadm.AlterPartitionAssignmentsReq
-	var all kadm.TopicsSet
 	for partition := range s.partitions {
 		order, err := s.leadOrder(ctx, partition, leader)
 		if err != nil {
 			return err
 		}
 		assignments.Assign(s.topic, partition, order)
-		all.Add(s.topic, partition)
 	}
 	assigned, err := admin.AlterPartitionAssignments(ctx, assignments)
 	if err := errors.Join(err, assigned.Error()); err != nil {
 		return err
+	}
+	return s.electPreferred(ctx, admin)
+}
+
+// electPreferred makes the first replica of each partition its leader.
+func (s *stream) electPreferred(ctx context.Context, admin *kadm.Client) error {
+	var all kadm.TopicsSet
+	for partition := range s.partitions {
+		all.Add(s.topic, partition)
 	}
 	elected, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, all)
 	for _, result := range elected[s.topic] {

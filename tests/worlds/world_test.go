@@ -57,6 +57,8 @@ type world struct {
 	mu        sync.Mutex
 	calmSince time.Time // when the last fault ended; zero during a fault
 	streams   []*stream // the main cluster's topics that are never deleted
+	tails     []*stream // the topics of the fault "uncommitted-tail", which other features leave alone
+	trimmed   []*trims  // the lasting topics that are trimmed
 	outcome   outcome
 }
 
@@ -167,16 +169,22 @@ func (w *world) play(r round, dice *rand.Rand) {
 	w.main.checkProcesses() // The next fault would hide a broker that has crashed.
 	w.setCalm(time.Time{})
 	var heals []func()
+	running := w.main.running()
 	for i, f := range r.faults {
 		b := faultTarget{broker: w.main.broker(r.brokers[i]), dice: dice, until: time.Now().Add(r.lasts)}
 		w.note("FAULT %s, drawn for %s", f.name, b.broker.Host)
 		heals = append(heals, f.strike(w, b))
 		w.meet(f.name)
 	}
+	endTrims := nothing
+	if r.faults[0].reach != whileWhole { // Those faults replace disks or replicas, so that `running` would be outdated.
+		endTrims = w.trimToLaggards(running)
+	}
 	<-time.After(r.lasts)
 	if r.asks == during {
 		w.askQuestions(r.faults, dice)
 	}
+	endTrims()
 	w.note("the faults end")
 	for _, heal := range heals {
 		heal()
