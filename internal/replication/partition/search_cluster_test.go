@@ -39,8 +39,8 @@ type execution struct {
 	inFlight []message
 	failures int
 
-	isPadded, pushes, isHealed bool
-	hasOutlived                bool // The last broker with a crash point had finished its work before that point.
+	isPadded, pushes, hasLostEpochs, isHealed bool
+	hasOutlived                               bool // The last broker with a crash point had finished its work before that point.
 }
 
 // member is a broker with its replica.

@@ -5,6 +5,7 @@ package partition_test
 import (
 	"cmp"
 	"errors"
+	"path"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
 )
 
@@ -98,6 +100,11 @@ var eventKinds = map[string]*eventKind{
 		do:  just(func(x *execution) { x.endTxn(true) })},
 	"abort":  {may: func(x *execution, _ *member, _ string) bool { return x.mayEndTxn() }, do: just(func(x *execution) { x.endTxn(false) })},
 	"resend": {may: isWritable, do: just((*execution).resendAll)},
+	// The producer repeats its last batch, even if it has stopped.
+	"retry": {may: isWritable, do: func(x *execution, _ *member, arg string) {
+		c := x.client(arg[0])
+		x.submit(x.leader(), c, c.batches[len(c.batches)-1])
+	}},
 	// A mirror is promoted, and its leader pads the log with a filler of two offsets.
 	"filler": {
 		may: func(x *execution, _ *member, _ string) bool { return x.maySend(nil, "nn") },
@@ -106,9 +113,7 @@ var eventKinds = map[string]*eventKind{
 	// Replication.
 	"sync":  {may: isLed, do: just((*execution).catchUpAll)},
 	"fetch": {may: canFetch, do: on((*execution).follow)},
-	"copy":  {may: canFetch, do: on((*execution).copy)}, // The follower neither flushes nor reports.
-	// The follower reports before it has flushed.
-	"report": {may: canFetch, do: on((*execution).report)},
+	"copy":  {may: canFetch, do: on(func(x *execution, m *member) { x.copy(m); x.report(m) })}, // The follower does not flush.
 	// The response to a fetch, or the report after one, stays under way until "deliver".
 	"late-response": {may: canFetch, do: on(func(x *execution, m *member) { x.hold(x.ask(m)) })},
 	"late-report":   {may: canFetch, do: on(func(x *execution, m *member) { x.copy(m); m.flush(); x.hold(x.progress(m)) })},
@@ -149,14 +154,8 @@ var eventKinds = map[string]*eventKind{
 	"expire": {may: (*execution).mayExpire, do: onEach((*execution).expire)},
 
 	// Brokers. "kill" and "power" may name a file operation, see crashAt.
-	"restart": {may: isLive, do: on(func(x *execution, m *member) {
-		wasBlind := x.shutDown(m)
-		x.fence(m)
-		x.open(m, wasBlind)
-		x.start(m)
-		m.noteFiles("restart")
-	})},
-	"start": {may: func(_ *execution, m *member, _ string) bool { return !m.isLive() || m.deaf }, do: on((*execution).start)},
+	"restart": {may: isLive, do: on(func(x *execution, m *member) { x.restart(m, func() {}) })},
+	"start":   {may: func(_ *execution, m *member, _ string) bool { return !m.isLive() || m.deaf }, do: on((*execution).start)},
 	"snapshot": {may: always, do: on(func(x *execution, m *member) {
 		m.snapshot = snapshot{copyOf(m.ground.Disk), m.matchedIn, x.tier}
 		m.noteFiles("snapshot")
@@ -173,6 +172,8 @@ var eventKinds = map[string]*eventKind{
 	"restore": {isFailure: true, may: (*execution).mayRestore, do: on((*execution).restore)},
 	// The other brokers stop, and an operator forces this one to lead.
 	"force": {isFailure: true, may: func(x *execution, m *member, _ string) bool { return !x.isElectable(m) }, do: on((*execution).force)},
+	// The broker restarts, and its file of leader epochs is gone.
+	"lose-epochs": {isFailure: true, may: isLive, do: on((*execution).loseEpochs)},
 	// Only the reserve of the disk is free.
 	"fill": {isFailure: true, may: isUp, do: onEach(func(x *execution, m *member) { x.fill(m, true) })},
 }
@@ -410,6 +411,21 @@ func (x *execution) expire(m *member) {
 			c.batches, c.hasExpired = nil, true
 		}
 	}
+}
+
+// restart shuts a broker down cleanly, and starts it again.
+func (x *execution) restart(m *member, meanwhile func()) {
+	wasBlind := x.shutDown(m)
+	x.fence(m)
+	meanwhile()
+	x.open(m, wasBlind)
+	x.start(m)
+	m.noteFiles("restart")
+}
+
+func (x *execution) loseEpochs(m *member) {
+	x.hasLostEpochs = true
+	x.restart(m, func() { x.must(m.ground.FS.RemoveAll(path.Join(m.Log().Dir(), logfile.NameEpochs))) })
 }
 
 func withoutPower(m *member) *vfs.Mem {

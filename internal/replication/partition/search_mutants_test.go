@@ -27,22 +27,31 @@ const (
 )
 
 var mutants = []mutant{
-	{name: believesProposal},
-	{name: believesAnyRefusal},
-	{name: believesLateResponse},
-	{name: reportsFlushEarly},
-	{name: electsAnybody},
-	{name: acknowledgesByOffset},
-	{name: truncatesToHighWatermark},
-	{name: checksOwnSequences},
-	{name: "a follower reports what it has not flushed", Faults: partition.Faults{ReportUnsynced: true}},
-	{name: "a follower reports what it has not matched", Faults: partition.Faults{ReportUnmatched: true}},
-	{name: "a full leader refuses markers", Faults: partition.Faults{MarkersNeedSpace: true}},
-	{name: "a full follower refuses markers", Faults: partition.Faults{CopiesNeedSpace: true}},
-	{name: "a read_committed fetch waits for the high watermark", Faults: partition.Faults{AwaitsHighWatermark: true}},
-	{name: "a trim passes an open transaction", Faults: partition.Faults{TrimsOpen: true}},
-	{name: "a follower saves nothing that a blind leader lacks", Faults: partition.Faults{CutsInSilence: true}},
-	{name: "a follower ignores missed tombstones", Faults: partition.Faults{ForgetReaped: true}},
+	{name: believesProposal, refutedBy: "fill:B send:t+ lag", kind: loss},
+	{name: believesAnyRefusal, refutedBy: "restart:C deafen:A fetch:C send:p alter alter fetch:B", kind: loss},
+	{name: believesLateResponse, refutedBy: "send:t late-response:B elect:C", kind: stuck},
+	{name: reportsFlushEarly, refutedBy: "send:p+ blackout:B", kind: loss},
+	{name: electsAnybody, refutedBy: "send:nn+ wipe:A restart:B", kind: loss},
+	{name: acknowledgesByOffset, refutedBy: "send:p elect:B+ send:n", kind: loss},
+	{name: truncatesToHighWatermark, refutedBy: "send:q+ blackout:A", kind: loss},
+	{name: checksOwnSequences, refutedBy: "internal send:t", kind: refused},
+	{"a follower reports what it has not flushed", partition.Faults{ReportUnsynced: true}, "send:p copy:B copy:C blackout:B", loss},
+	{"a follower reports what it has not matched", partition.Faults{ReportUnmatched: true},
+		"elect:B send:pp elect:A send:p elect:B+ retain", loss},
+	{"a full leader refuses markers", partition.Faults{MarkersNeedSpace: true}, "send:t fill", stuck},
+	{"a full follower refuses markers", partition.Faults{CopiesNeedSpace: true}, "send:t+ fill", stuck},
+	{"a read_committed fetch waits for the high watermark", partition.Faults{AwaitsHighWatermark: true}, "send:t+ send:nn+", waiting},
+	{"a trim passes an open transaction", partition.Faults{TrimsOpen: true}, "send:t+ trim:1", wrong},
+	{"a follower saves nothing that a blind leader lacks", partition.Faults{CutsInSilence: true},
+		"send:p fetch:B fetch:C blackout:A restore:A", loss},
+	{"a follower ignores missed tombstones", partition.Faults{ForgetReaped: true}, "send:p+ kill:C tombstone+ send:q+ reap", wrong},
+}
+
+func TestSearch_RefutesMutants(t *testing.T) {
+	for _, m := range mutants {
+		expect(t, m.name, m, m.refutedBy, m.kind)
+		expect(t, "without the mutant: "+m.name, mutant{}, m.refutedBy, "")
+	}
 }
 
 func mutantNamed(t *testing.T, name string) mutant {

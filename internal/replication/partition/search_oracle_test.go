@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
 )
 
@@ -165,16 +166,24 @@ func (x *execution) read(m *member, from kafka.Offset) (batches []*stored) {
 
 // historyOf returns the history that a replica's log continues. It does not ask the log's epochs, which are under test.
 func (x *execution) historyOf(m *member) []*stored {
-	end, epoch := m.Log().End(), m.matchedIn
-	if last := x.read(m, end-1); len(last) > 0 {
-		epoch = last[0].LeaderEpoch
-	} else if h := x.histories[epoch]; h == nil || endOf(h.batches) < end {
-		epoch = m.askedIn
+	end := m.Log().End()
+	epochs, last := []kafka.LeaderEpoch{m.matchedIn, m.askedIn}, x.read(m, end-1)
+	if len(last) > 0 {
+		epochs = append(epochs, last[0].LeaderEpoch)
 	}
-	if end == 0 {
-		return nil
+	for _, epoch := range epochs {
+		h := x.histories[epoch]
+		if h == nil || endOf(h.batches) < end {
+			continue
+		}
+		if batches := below(h.batches, end); len(last) == 0 || batches[len(batches)-1].LeaderEpoch == last[0].LeaderEpoch {
+			return batches
+		}
 	}
-	return below(x.histories[epoch].batches, end)
+	if end > 0 {
+		x.found(wrong, "%s ends at %d, where no leader of its last epoch has been", m.name, end)
+	}
+	return nil
 }
 
 // continueStore returns a history whose beginning is replaced by the records in the object store. The store has no producer
@@ -308,10 +317,10 @@ func (x *execution) watch() (check func()) {
 		})
 	}
 	return func() {
+		x.checkAlways()
 		for _, check := range checks {
 			check()
 		}
-		x.checkAlways()
 	}
 }
 
@@ -372,8 +381,8 @@ func (x *execution) hasFullDisk() bool {
 
 func (x *execution) heal() {
 	x.deliver(func(message) bool { return true })
-	for _, m := range x.members {
-		if !m.isLive() || m.deaf {
+	for _, id := range slices.Concat(x.state.ISR, x.state.Replicas) {
+		if m := x.members[id-1]; !m.isLive() || m.deaf {
 			x.start(m)
 		}
 	}
@@ -389,6 +398,12 @@ func (x *execution) heal() {
 		x.pushes = false
 		x.clock.Jump(10 * lagMax) // A leader backs off after a refused proposal.
 		x.catchUpAll()
+	}
+	for _, id := range x.state.ISR {
+		if x.hasLostEpochs && len(x.state.ISR) < len(x.members) { // The operator elects another leader, as health says.
+			x.commit(x.state.ISR, id)
+			x.catchUpAll()
+		}
 	}
 	x.checkKept()
 	for _, m := range x.members {
@@ -585,12 +600,16 @@ func (x *execution) compareProducers(m *member) {
 
 // compareEpochs demands that a replica has the right leader epoch for each offset that its epoch history reaches back to.
 func (x *execution) compareEpochs(m *member) {
+	var epochs logfile.Epochs
+	if encoded := m.Log().EpochsUpTo(m.Log().End()); encoded != nil {
+		var err error
+		epochs, err = logfile.DecodeEpochs(encoded)
+		x.must(err)
+	}
 	for _, s := range x.committed {
-		epoch, end := m.Log().EpochHistoryFloor(s.LeaderEpoch)
-		_, begin := m.Log().EpochHistoryFloor(s.LeaderEpoch - 1)
-		isForgotten := epoch == kafka.NoLeaderEpoch && s.End() <= min(begin, m.Log().Start())
-		if !isForgotten && (epoch != s.LeaderEpoch || end < s.End()) {
-			x.found(derived, "%s has epoch %d up to offset %d, want epoch %d for offset %d", m.name, epoch, end, s.LeaderEpoch, s.End()-1)
+		epoch, isKnown := epochs.At(s.End() - 1)
+		if (isKnown || s.End() > m.Log().Start()) && epoch != s.LeaderEpoch {
+			x.found(derived, "%s has the epochs %v, want epoch %d for offset %d", m.name, epochs, s.LeaderEpoch, s.End()-1)
 		}
 	}
 }

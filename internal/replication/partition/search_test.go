@@ -15,6 +15,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"holdfast/tests/harness/sizetest"
 )
 
 var (
@@ -35,7 +37,7 @@ const (
 		" force:X fill kill:X@ power:X@ lag alter deafen:X misdirect:X"
 	// rareEvents are drawn only at random. Most are variants of others.
 	rareEvents = " send:p+ send:pp send:q send:tt+ send:n abort+ resend+ tombstone filler+ trim:N+ evict:N+ retain+ start:X+ elect:X+" +
-		" report:X late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X"
+		" late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X lose-epochs:X"
 	settingEvents = "min-isr-1 txn-v1 internal padded"
 )
 
@@ -50,6 +52,7 @@ func (s *search) failWithFindings(t *testing.T) {
 }
 
 func TestSearch(t *testing.T) {
+	sizetest.SkipSweep(t)
 	if *lineFlag != "" {
 		found, isPossible := replay(mutantNamed(t, *mutantFlag), parseSequence(*lineFlag), os.Stdout)
 		if found.kind != "" || !isPossible {
@@ -67,7 +70,26 @@ func TestSearch(t *testing.T) {
 	s.failWithFindings(t)
 }
 
+// The openings lead to states that are too deep for TestSearch, and every event follows each of them.
+func TestSearch_AfterOpenings(t *testing.T) {
+	sizetest.SkipSweep(t)
+	s, depth := &search{failuresMax: *failuresFlag}, sizetest.Pick(1, 3)
+	for _, opening := range []string{
+		"send:p kill:A send:qq+",
+		"send:p kill:A send:q+ evict:1",
+		"send:t+ send:p kill:A commit+",
+		"send:p+ stall:C tombstone+ send:q+ compact",
+		"send:p+ snapshot:A send:q fetch:B fetch:C blackout:A",
+		"send:n+ push send:p",
+	} {
+		s.exhaust(parseSequence(opening), parseAlphabet(allEvents), depth)
+	}
+	t.Logf("depth %d after the openings: %d sequences, %d states, %d findings", depth, s.sequences, s.states, len(s.findings))
+	s.failWithFindings(t)
+}
+
 func TestSearch_Random(t *testing.T) {
+	sizetest.SkipSweep(t)
 	s, began := &search{failuresMax: *failuresFlag, mutant: mutantNamed(t, *mutantFlag)}, time.Now()
 	settings, alphabet := parseSequence(settingEvents), parseAlphabet(allEvents+rareEvents)
 	for seed := *seedFlag; s.sequences < 300 || time.Since(began) < *walkFlag; seed++ {

@@ -6,13 +6,18 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/fetchwire"
+	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/session"
+	"holdfast/internal/storage/compaction"
+	"holdfast/internal/storage/log"
 )
 
 // The reply of Fetch is encoded by hand, because records leave as file ranges.
@@ -176,6 +181,34 @@ func TestAcksPolicy(t *testing.T) {
 		}
 		if got := acksPolicy(c.AcksPolicy, tc.acks); got != tc.want {
 			t.Errorf("acks.policy=%s, acks=%d: %+v, want %+v", tc.policy, tc.acks, got, tc.want)
+		}
+	}
+}
+
+// The simulation and the search of short histories encode a follower's response with package fetchwire.
+func TestFetch_HandEncodingIsWhatFollowersAreTestedWith(t *testing.T) {
+	const version = 15
+	var all partition.FollowerResult
+	all.Offsets, all.Diverging = partition.Offsets{LogStart: 3, LastStable: 9, HighWatermark: 10}, &partition.EpochEnd{Epoch: 2, End: 5}
+	all.Told = compaction.PeerState{ReapableOnAll: 1, SupersedeEnd: 2, Reaped: 3, ReapCount: 4, CleanTarget: 5}
+	all.Dates, all.Blind = log.Dates{Base: 1, End: 2, Epoch: 3, First: 4, Last: 5}, isr.BlindSpot{Below: 6, RanUntil: 7}
+	all.KeepReserve, all.IsCompared, all.Producers, all.Epochs = true, true, []byte("producers"), []byte("epochs")
+	for _, all.Code = range []kafka.ErrorCode{kafka.ErrNone, kafka.ErrOffsetOutOfRange, kafka.ErrFencedLeaderEpoch} {
+		f := &fetching{q: wire.NewFetchRequest(), request: Request{Conn: &Conn{},
+			Header: wire.RequestHeader{Key: wire.KeyFetch, Version: version}}}
+		f.reader.replica = 2
+		b := &building{reply: NewReply(&f.request), version: version}
+		head := len(b.reply.buf)
+		b.head(f)
+		b.enterTopic(session.Key{})
+		b.partition(f, session.Want{}, answered{FollowerResult: all, preferred: kafka.NoBroker, hint: noHint})
+		var got wire.FetchResponse
+		if err := got.Decode(b.seal(f).buf[head:], version); err != nil {
+			t.Fatal(err)
+		}
+		want := fetchwire.Encode(&all, nil)
+		if diff := cmp.Diff(want, got.Topics[0].Partitions[0], cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("with %v, the reply differs from that of fetchwire (-want +got):\n%s", all.Code, diff)
 		}
 	}
 }

@@ -1,0 +1,97 @@
+package partition_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	"holdfast/tests/harness/sizetest"
+)
+
+// expect replays a line, and demands a kind of finding, or none.
+func expect(t *testing.T, name string, m mutant, line, kind string) {
+	t.Helper()
+	found, isPossible := replay(m, parseSequence(line), nil)
+	if found.kind != kind || !isPossible {
+		t.Errorf("%s: -line '%s'\nfinding %q, want %q (every event could happen: %t): %s", name, line, found.kind, kind, isPossible, found.text)
+	}
+}
+
+func TestSearch_NamedSequences(t *testing.T) {
+	for name, line := range map[string]string{
+		"an uncommitted tail ends at the log start": "send:p kill:A send:q+ trim:1",
+		"it ends at the local start":                "send:p kill:A send:q+ evict:1",
+		"it hides a marker":                         "send:t+ send:p kill:A commit+ trim:2",
+		"it ends inside the first batch":            "send:p kill:A send:qq+ trim:1",
+		"it reaches beyond the log start":           "send:pp kill:A send:q+ trim:1",
+		"it is on a follower that seems in sync":    "send:p elect:B stall:A send:q+ trim:1 fetch:A",
+		"the leader has no epochs to compare it":    "send:p kill:A send:q+ trim:1+ lose-epochs:B sync elect:B",
+		"nor for a longer one":                      "send:pp kill:A send:q+ trim:1+ lose-epochs:B sync elect:B",
+
+		"a window has the offset to which a log rewinds": "padded send:p checkpoint kill:A send:n+ send:nn+ trim:2 start:A+ restart:A",
+		"a window has the offset at which it restarts":   "padded send:p checkpoint kill:A send:n+ trim:1 start:A+ restart:A",
+
+		"a late follower meets a leader that began anew": "send:p+ stall:C send:q+ trim:2 wipe:B sync blackout:B",
+		"that leader has rewound":                        "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
+		"only the next leader can compare a follower":    "send:p+ stall:C elect:B+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
+
+		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
+		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
+		"a truncation empties the log":                   "send:p+ send:q trim:1 elect:B+ drop blackout:A",
+		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
+		"compaction removes the window of the log start": "send:p+ retain+ send:t+ abort+ send:q+ reap blackout:A",
+
+		"a forced leader continues the store after its own records": "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
+		"it has records beyond the store":                           "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
+		"the store's records are deleted":                           "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
+		"a follower is empty after records that were given up":      "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
+	} {
+		expect(t, name, mutant{}, line, "")
+	}
+}
+
+// Each limit takes a forced recovery, and so the loss of two more replicas. The manual lists it.
+func TestSearch_Limits(t *testing.T) {
+	expect(t, "the retry of an evicted batch is stored again", mutant{}, "stall:C send:p+ evict:1 force:C start:B+ retry:p", duplicate)
+}
+
+// A broker crashes at every file operation with which it leaves a bad state.
+func TestSearch_EveryCrashPoint(t *testing.T) {
+	sizetest.SkipSweep(t)
+	for _, opening := range []string{
+		"send:p kill:A send:q+ trim:1",
+		"send:p kill:A send:q+ send:q+ trim:1 elect:C",
+		"send:p kill:A send:qq+ trim:1",
+		"send:t+ send:p kill:A commit+ send:q+ trim:2",
+		"send:p+ trim:1",
+	} {
+		for _, crash := range []string{" kill:A@", " power:A@"} {
+			for point, isLast := 0, false; !isLast && !t.Failed(); point++ {
+				line := opening + crash + strconv.Itoa(point)
+				found := attempt(mutant{}, func(x *execution) {
+					for word := range strings.FieldsSeq(line) {
+						x.do(parseEvent(word))
+					}
+					isLast = x.hasOutlived
+					x.check()
+				})
+				if found.kind != "" {
+					t.Errorf("-line '%s'\n%s: %s", line, found.kind, found.text)
+				}
+			}
+		}
+	}
+}
+
+func TestSearch_FollowersTakePushes(t *testing.T) {
+	pushed := 0
+	found := attempt(mutant{}, func(x *execution) {
+		for _, e := range parseSequence("send:n+ push send:p+") {
+			x.step(e)
+		}
+		pushed = x.pushed
+	})
+	if found.kind != "" || pushed != 2 {
+		t.Errorf("the followers have taken %d pushes, want 2; finding: %v", pushed, found)
+	}
+}
