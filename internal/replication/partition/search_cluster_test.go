@@ -39,8 +39,8 @@ type execution struct {
 	inFlight []message
 	failures int
 
-	isPadded, pushes, hasLostEpochs, isHealed bool
-	hasOutlived                               bool // The last broker with a crash point had finished its work before that point.
+	isPadded, hasOldFollowers, pushes, hasLostEpochs, isHealed bool
+	hasOutlived                                                bool // The last broker with a crash point had finished its work before that point.
 }
 
 // member is a broker with its replica.
@@ -353,6 +353,7 @@ func (x *execution) ask(m *member) (response message, ok bool) {
 		at = *m.parked
 	}
 	leader, read := m.follows, m.readAt(at, m.epoch)
+	read.TakesEpochs = !x.hasOldFollowers
 	if _, hasMatched := m.Progress(); hasMatched && x.pushes {
 		leader.SkipPushWarmUp()
 		read.Push = partition.PushOffer{To: pusher{x, leader, m}}
