@@ -113,7 +113,7 @@ func (f *Facts) decideDivergence(r *Response) Step {
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, with nothing to cut", leader.Epoch, leader.End)}
 	case isForbidden: // Case 11.
 		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark,
-			IsProvisional: f.Start == f.End || blind.Exists() && to < r.LogStart}}
+			IsProvisional: f.Start == f.End || blind.Exists()}}
 	case f.predatesRecovery(): // Case 12. The high watermark here may be old, so any record may be committed.
 		return Step{Action: Surrender, To: to}
 	case to < f.End && blind.MayHideAcked(f.Log.EpochAt(to)): // Case 13.
@@ -270,8 +270,8 @@ type DivergedError struct {
 	Leader             isr.EpochEnd // where the leader says that the logs part
 	Cut, HighWatermark kafka.Offset
 	IsUncompared       bool // The logs cannot be compared, and may differ from Cut on.
-	// IsProvisional is true if the verdict rests on the epochs of deleted records. Another leader may know them better, so the
-	// replica follows again in the next leader epoch.
+	// IsProvisional makes the replica follow again in the next leader epoch, whose leader may have these records or know their
+	// epochs. That is safe if the log is empty, or if this leader is blind: a successor that lacks the same records is blind too.
 	IsProvisional bool
 }
 

@@ -40,9 +40,13 @@ func (p *Partition) Replicate(r Replicated) error {
 func (p *Partition) replicate(r *Replicated) (follower.Action, error) {
 	var a after
 	p.takeTurn()
+	start := p.log.Start()
 	step := p.decide(r, false)
 	err := p.takeStep(step, r, &a)
 	p.mu.Lock()
+	if p.log.Start() != start { // A consumer may wait at an offset that is gone.
+		a.wake = p.mu.readers.TakeAll(a.wake)
+	}
 	p.detectChangesLocked(&a)
 	p.mu.Unlock()
 	p.endTurn()
@@ -198,7 +202,6 @@ func (p *Partition) noteRemovalLocked(step follower.Step, end kafka.Offset, err 
 	case step.Action == follower.Restart:
 		p.mu.durable, a.progressed = step.To, true // If the leader has no record, no flush would report it.
 		x.rules.Restarted(step.To)
-		a.wake = p.mu.readers.TakeAll(a.wake)
 	default:
 		p.mu.durable = now // It is below step.To if that offset lay inside a batch.
 		lowerHighWatermark(now)

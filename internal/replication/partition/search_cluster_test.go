@@ -466,6 +466,8 @@ func (x *execution) catchUpAll() {
 			}
 			x.follow(m)
 			x.alterISR(m)
+			_, err := m.Tiered().ApplyStart()
+			x.must(err)
 			now.offsets[i], now.epochs[i] = m.Offsets(), m.Log().LastEpoch()
 		}
 		x.observe()

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -427,7 +428,10 @@ func (x *execution) restart(m *member, meanwhile func()) {
 
 func (x *execution) loseEpochs(m *member) {
 	x.hasLostEpochs = true
-	x.restart(m, func() { x.must(m.ground.FS.RemoveAll(path.Join(m.Log().Dir(), logfile.NameEpochs))) })
+	x.restart(m, func() {
+		x.must(m.ground.FS.RemoveAll(path.Join(m.Log().Dir(), logfile.NameEpochs)))
+		x.must(m.ground.FS.SyncDir(m.Log().Dir()))
+	})
 }
 
 func withoutPower(m *member) *vfs.Mem {
@@ -481,9 +485,10 @@ func (x *execution) blackout(last *member) {
 	}
 }
 
-// mayWipe leaves out the recovery election, which follows when no replica may be elected.
+// mayWipe holds while another replica is known to have all committed records. Otherwise two have already failed, or
+// min.insync.replicas is 1.
 func (x *execution) mayWipe(m *member, _ string) bool {
-	return len(without(x.state.ISR, m.id))+len(without(x.state.ELR, m.id)) > 0
+	return slices.ContainsFunc(x.members, func(other *member) bool { return other != m && x.isElectable(other) && !other.isShort })
 }
 
 func (x *execution) wipe(m *member) {
@@ -493,7 +498,7 @@ func (x *execution) wipe(m *member) {
 }
 
 func (x *execution) mayRestore(m *member, _ string) bool {
-	return x.built > 0 && (m.snapshot.tier == x.tier || x.mayWipe(m, ""))
+	return x.built > 0 && x.mayWipe(m, "")
 }
 
 // restore goes unnoticed, which is the worst case. But the tier's offsets are metadata, and the other voters recognise a directory

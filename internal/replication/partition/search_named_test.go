@@ -51,9 +51,11 @@ func TestSearch_NamedSequences(t *testing.T) {
 	}
 }
 
-// Each limit takes a forced recovery, and so the loss of two more replicas. The manual lists it.
+// The manual lists these limits. None loses a record.
 func TestSearch_Limits(t *testing.T) {
+	// A forced recovery means that the other two replicas have failed too.
 	expect(t, "the retry of an evicted batch is stored again", mutant{}, "stall:C send:p+ evict:1 force:C start:B+ retry:p", duplicate)
+	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 }
 
 // A broker crashes at every file operation with which it leaves a bad state.

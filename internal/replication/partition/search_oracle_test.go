@@ -275,22 +275,41 @@ func (s storeOf) Read(r partition.EvictedRequest) partition.EvictedResult {
 	return partition.EvictedResult{End: r.To}
 }
 
-// visible returns the last stable offset, and what a read_committed consumer must get from an offset on.
-func (x *execution) visible(from kafka.Offset) (stable kafka.Offset, records []storedRecord) {
+// visible returns the last stable offset of a log that starts at `start`, and what a read_committed consumer gets from it.
+func (x *execution) visible(start kafka.Offset) (stable kafka.Offset, records []storedRecord) {
 	for i, s := range x.committed {
-		if s.Attributes.Transactional() && !s.Attributes.Control() {
+		if s.Attributes.Transactional() && !s.Attributes.Control() && s.End() > start {
 			later := x.committed[i:]
 			end := slices.IndexFunc(later, func(m *stored) bool { return m.Attributes.Control() && m.ProducerID == s.ProducerID })
 			if end < 0 {
-				return s.BaseOffset, records
+				return max(start, s.BaseOffset), records
 			}
 			if !later[end].commits {
 				continue
 			}
 		}
-		records = append(records, s.from(from)...)
+		records = append(records, s.from(start)...)
 	}
 	return endOf(x.committed), records
+}
+
+// checkStable returns the last stable offset of a replica, which must not pass an open transaction, and once it has caught up
+// must reach the first one. A log start passes a transaction without a marker only if a leader has lost that marker. The replica
+// may then hold the transaction open, or have forgotten it.
+func (x *execution) checkStable(m *member, hasCaughtUp bool) kafka.Offset {
+	o := m.Offsets()
+	least, _ := x.visible(0)
+	most := least
+	if x.forkedIn > 0 {
+		most, _ = x.visible(o.LocalStart)
+	}
+	if max(o.LastStable, o.LocalStart) > most {
+		x.found(wrong, "%s has passed the last stable offset %d: %+v", m.name, most, o)
+	}
+	if hasCaughtUp && o.LastStable < least {
+		x.found(derived, "%s has the last stable offset %d, want %d", m.name, o.LastStable, least)
+	}
+	return o.LastStable
 }
 
 // watch parks a read_committed consumer at each replica. The result checks the replicas after the next event.
@@ -326,15 +345,12 @@ func (x *execution) watch() (check func()) {
 
 // checkAlways checks what must hold after every event.
 func (x *execution) checkAlways() {
-	stable, _ := x.visible(0)
 	for _, m := range x.members {
 		if m.down || m.isShort || m.matchedIn < x.forkedIn {
 			continue
 		}
 		o := m.Offsets()
-		if max(o.LastStable, o.LocalStart) > stable {
-			x.found(wrong, "%s has passed the last stable offset %d: %+v", m.name, stable, o)
-		}
+		x.checkStable(m, false)
 		end := o.HighWatermark
 		if x.isElectable(m) {
 			end = endOf(x.committed)
@@ -556,11 +572,10 @@ func (x *execution) compare(m *member) {
 			}
 		}
 	}
+	stable := x.checkStable(m, true)
+	_, all := x.visible(l.Start())
 	for from := l.Start(); from <= l.End(); from++ {
-		stable, want := x.visible(from)
-		if got := m.Offsets().LastStable; got != max(stable, l.Start()) {
-			x.found(derived, "%s has the last stable offset %d, want %d", m.name, got, stable)
-		}
+		want := slices.DeleteFunc(slices.Clone(all), func(r storedRecord) bool { return r.offset < from || r.offset >= stable })
 		got := x.consume(m, from)
 		if x.settings.Compact && maps.Equal(values(got), values(want)) {
 			want = slices.DeleteFunc(want, func(r storedRecord) bool { return !slices.Contains(got, r) })

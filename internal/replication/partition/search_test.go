@@ -37,7 +37,7 @@ const (
 		" force:X fill kill:X@ power:X@ lag alter deafen:X misdirect:X"
 	// rareEvents are drawn only at random. Most are variants of others.
 	rareEvents = " send:p+ send:pp send:q send:tt+ send:n abort+ resend+ tombstone filler+ trim:N+ evict:N+ retain+ start:X+ elect:X+" +
-		" late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X lose-epochs:X"
+		" late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X"
 	settingEvents = "min-isr-1 txn-v1 internal padded"
 )
 
