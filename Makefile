@@ -124,7 +124,7 @@ accident: # the classic accident with three real brokers: it happens where it is
 rigs: build # what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
 	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: # the promises of proof.md, in about 40 minutes on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
+prove: # the promises of proof.md, in about an hour on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
 	go run ./tests/prove $(PROVEFLAGS)
 
 # An older name of prove.

@@ -55,8 +55,8 @@ func (j *job) priority() int {
 func (p promise) job() *job {
 	j := &job{name: p.name, promise: &p, alone: p.alone}
 	limit := shortLimit
-	if p.virtual {
-		limit = time.Hour // Emulation is bound by the CPU, which other promises share.
+	if p.virtual || p.inMemory {
+		limit = 90 * time.Minute // These are bound by the CPU, which other promises share.
 	}
 	for _, part := range p.parts {
 		j.runs = append(j.runs, &run{suite: suiteCalled(part.suite), size: full, tests: pattern(part.tests), limit: limit,

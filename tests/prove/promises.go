@@ -17,6 +17,7 @@ type promise struct {
 	loopback    bool // The tests do not use the cluster of tests/harness/production.
 	virtual     bool // They use virtual machines instead.
 	zoned       bool // They use three zones instead.
+	inMemory    bool // They search histories in one process instead.
 	minutes     int  // About how long the tests take on two cores.
 }
 
@@ -77,6 +78,14 @@ var promises = []promise{
 			"data. The brokers use ext4 and XFS.",
 		parts: []part{{suite: "production-faults", tests: "TestProductionPowerCuts", rounds: 12,
 			show: sums(lostWrites + " in {rounds} power cuts")}},
+	},
+	{
+		name: "short-histories", minutes: 40, loopback: true, inMemory: true,
+		claim: "No [short sequence of events](../internals/debugging.md#one-sequence-of-the-search) with at most two failures loses an " +
+			"acknowledged record, stores a retry twice, or leaves a replica with wrong records, producers or transactions. The basic " +
+			"events are writes, transactions, kills, starts and trims. The others include evictions, compaction, late responses, power " +
+			"cuts at sampled file operations, restored snapshots and forced recoveries.",
+		parts: []part{{suite: "search", tests: "TestEveryShortHistory", rounds: 1, cases: 2, show: depths}},
 	},
 	{
 		name: "virtual-machines", minutes: 10, loopback: true, virtual: true,

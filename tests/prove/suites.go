@@ -101,6 +101,8 @@ var suites = []suite{
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", smallTarget: "race", full: time.Hour, alone: true, once: true},
 	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true, lasting: realWorlds},
+	{name: "search", pkg: "./internal/replication/partition", tags: "rig", full: 90 * time.Minute, long: true,
+		args: []string{"-run", "^TestEveryShortHistory$"}},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
 	{name: "healthy", pkg: "./tests/compat", tags: "rig", full: time.Hour, long: true, args: []string{"-run", healthyTest}},

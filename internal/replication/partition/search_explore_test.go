@@ -67,7 +67,6 @@ func (e event) sampled(random uint64) event {
 type search struct {
 	mutant      mutant
 	failuresMax int
-	isOver      func() bool // isOver, if set, ends the search early.
 
 	sequences, states int
 	findings          map[string]finding // findings has the shortened sequences as keys.
@@ -147,48 +146,64 @@ func (s *search) allows(x *execution, e event) bool {
 	return (!e.kind.isFailure || x.failures < s.failuresMax) && x.may(e)
 }
 
+// reached is a sequence that has led to a new state, with the indexes of the events that may follow it.
+type reached struct {
+	line  sequence
+	state uint64
+	next  []uint8
+}
+
 // exhaust runs every sequence of up to `depth` events after the opening. A sequence that reaches the state of an earlier one
-// is not checked again, and not continued. It reports whether it has finished.
-func (s *search) exhaust(opening sequence, alphabet []sequence, depth int) bool {
-	events, seen, level := slices.Concat(alphabet...), map[uint64]bool{}, []sequence{opening}
-	for ; len(level) > 0; depth-- {
-		var next []sequence
-		for _, line := range level {
-			if s.isOver != nil && s.isOver() {
-				return false
-			}
-			s.sequences++
-			var children []sequence
-			found := attempt(s.mutant, func(x *execution) {
-				for i, e := range line {
-					if i < len(line)-1 { // The shorter sequence has had these checks.
-						x.do(e)
-					} else {
-						x.step(e)
-					}
-				}
-				state := x.fingerprint()
-				if seen[state] {
-					return
-				}
-				seen[state] = true
-				s.states++
-				for i, e := range events {
-					if depth > 0 && s.allows(x, e) {
-						children = append(children, line.with(e.sampled(state>>(i%32))))
-					}
-				}
-				x.check()
-			})
-			if found.kind != "" {
-				s.report(line, found)
-			} else {
-				next = append(next, children...)
+// is not checked again, and not continued.
+func (s *search) exhaust(opening sequence, alphabet []sequence, depth int) {
+	events, seen := slices.Concat(alphabet...), map[uint64]bool{}
+	level := s.visit(nil, opening, events, seen)
+	for ; depth > 0; depth-- {
+		following := events
+		if depth == 1 {
+			following = nil
+		}
+		var next []reached
+		for _, parent := range level {
+			for _, i := range parent.next {
+				next = s.visit(next, parent.line.with(events[i].sampled(parent.state>>(i%32))), following, seen)
 			}
 		}
 		level = next
 	}
-	return true
+}
+
+// visit runs one sequence, and appends it to `level` if it reaches a new state that one of the events may follow.
+func (s *search) visit(level []reached, line sequence, events sequence, seen map[uint64]bool) []reached {
+	s.sequences++
+	r := reached{line: line}
+	found := attempt(s.mutant, func(x *execution) {
+		for i, e := range line {
+			if i < len(line)-1 { // The shorter sequence has had the checks of step.
+				x.do(e)
+			} else {
+				x.step(e)
+			}
+		}
+		r.state = x.fingerprint()
+		if seen[r.state] {
+			return
+		}
+		seen[r.state] = true
+		s.states++
+		for i, e := range events {
+			if s.allows(x, e) {
+				r.next = append(r.next, uint8(i))
+			}
+		}
+		x.check()
+	})
+	if found.kind != "" {
+		s.report(line, found)
+	} else if len(r.next) > 0 {
+		level = append(level, r)
+	}
+	return level
 }
 
 // walk runs one random sequence. It draws from a random part of the alphabet, so that rare events come together.

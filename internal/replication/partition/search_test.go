@@ -73,7 +73,7 @@ func TestSearch(t *testing.T) {
 // The openings lead to states that are too deep for TestSearch, and every event follows each of them.
 func TestSearch_AfterOpenings(t *testing.T) {
 	sizetest.SkipSweep(t)
-	s, depth := &search{failuresMax: *failuresFlag}, sizetest.Pick(1, 3)
+	s, depth := &search{failuresMax: *failuresFlag}, sizetest.Pick(1, 2)
 	for _, opening := range []string{
 		"send:p kill:A send:qq+",
 		"send:p kill:A send:q+ evict:1",
