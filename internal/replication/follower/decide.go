@@ -38,7 +38,7 @@ import (
 //	    a divergence, and
 //	9       the log has already matched in this leader epoch                               Refuse
 //	10      there is neither a record nor an epoch to remove                               Refuse
-//	11      it lies below the high watermark, and no forced recovery allows that           GoOffline
+//	11      it would remove committed records, and no forced recovery allows that          GoOffline
 //	12      the log predates a forced recovery                                             Surrender
 //	13      the first record to remove has an epoch below the leader's Blind.Below         SetAside
 //	14      none of these                                                                  Truncate
@@ -50,8 +50,10 @@ import (
 //
 // A divergence names an epoch and its end in the leader's log. It lies at that end, or where this log's epochs up to that
 // one end, whichever is lower. Where case 11 would apply only to records that a leader without a blind spot has deleted, it lies
-// at the high watermark, so that case 7 follows. Only Append takes records or the high watermark from the response (KAFKA-14704).
-// A filler is a batch without records that covers offsets which compaction has removed.
+// at the end of the committed records (see committedEnd), so that case 7 follows.
+//
+// Only Append takes records or the high watermark from the response (KAFKA-14704). A filler is a batch without records that
+// covers offsets which compaction has removed.
 func Decide(f *Facts, r *Response) Step {
 	switch {
 	case !f.IsFollowing || f.IsRemoving || r.Epoch != f.Epoch || r.From != f.End: // Case 1.
@@ -101,9 +103,10 @@ func (f *Facts) isUncomparable(r *Response) bool {
 func (f *Facts) decideDivergence(r *Response) Step {
 	leader, blind := *r.Diverging, r.Blind
 	to := isr.TruncationPoint(f.Log, leader)
-	isForbidden := to < f.HighWatermark && (!f.predatesRecovery() || to < f.Forced.Cut)
-	if isForbidden && f.HighWatermark <= r.LogStart && f.HighWatermark < f.End && !blind.Exists() {
-		to, isForbidden = f.HighWatermark, false // Older releases may have left wrong epochs below either log's start.
+	committed := f.committedEnd()
+	isForbidden := to < committed && (!f.predatesRecovery() || to < f.Forced.Cut)
+	if isForbidden && committed <= r.LogStart && committed < f.End && !blind.Exists() {
+		to, isForbidden = committed, false // Older releases may have left wrong epochs below either log's start.
 	}
 	switch {
 	// Case 9. A leader only appends, so this is a late response about a log that was truncated and has grown again.
@@ -112,7 +115,7 @@ func (f *Facts) decideDivergence(r *Response) Step {
 	case to >= f.End && f.LastEpoch <= leader.Epoch: // Case 10. A truncation would only repeat the same fetch.
 		return Step{Action: Refuse, Err: fmt.Errorf("it diverges at epoch %d, offset %d, with nothing to cut", leader.Epoch, leader.End)}
 	case isForbidden: // Case 11.
-		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: f.HighWatermark,
+		return Step{Action: GoOffline, Err: &DivergedError{Leader: leader, Cut: to, HighWatermark: committed,
 			IsProvisional: f.Start == f.End || blind.Exists()}}
 	case f.predatesRecovery(): // Case 12. The high watermark here may be old, so any record may be committed.
 		return Step{Action: Surrender, To: to}
@@ -120,6 +123,17 @@ func (f *Facts) decideDivergence(r *Response) Step {
 		return Step{Action: SetAside, To: to}
 	}
 	return Step{Action: Truncate, To: to} // Case 14.
+}
+
+// committedEnd returns the offset below which the log's records are known to be committed. A crash can move the high watermark
+// back, but compaction relies only on committed records, so its ledger is evidence too. A SupersedeEnd that is not above Reaped
+// proves nothing, because a replica that has lost its ledger sets both to its log end.
+func (f *Facts) committedEnd() kafka.Offset {
+	compacted := f.Cleaned
+	if f.SupersedeEnd > f.Reaped {
+		compacted = max(compacted, f.SupersedeEnd)
+	}
+	return max(f.HighWatermark, min(compacted, f.End))
 }
 
 func (f *Facts) decideRecords(r *Response) Step {
