@@ -76,10 +76,14 @@ type Fetch struct {
 // state can make a follower discard its log, so a follower on which an election may rely must not get it.
 func (x Fetch) Tell(own compaction.PeerState) (state, records bool) {
 	isListed := x.IsInISR || x.IsInELR
+	// A response without the state counts as a match, and a matched follower that has reached the high watermark keeps its log.
+	// So the state must not be withheld from a follower that only seems complete because a crash has moved the high watermark back.
+	seemsComplete := x.HighWatermark <= x.From && x.From < x.Cleaned
 	switch {
 	case own.SupersedeEnd == 0:
 		return false, true
-	case isListed && !x.IsCandidate && x.From < own.Reaped: // It has restarted, and waits until the metadata settles its status.
+	// It has restarted, and waits until the metadata settles its status.
+	case isListed && !x.IsCandidate && x.From < own.Reaped && !seemsComplete:
 		return false, false
 	// It has all committed records, and so has seen every removed tombstone. Compacted records are committed, even if a
 	// crash has moved the high watermark back.
