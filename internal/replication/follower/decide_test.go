@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// epochs is the leader epoch cache of a log that ends at `end`.
+// epochs is the leader epoch history of a log that ends at `end`.
 type epochs struct {
 	starts logfile.Epochs
 	end    kafka.Offset
@@ -60,6 +60,14 @@ func (x *exchange) pushed() { x.r.IsPushed, x.r.PushedBy, x.f.HasMatched = true,
 func (x *exchange) belowBlind() {
 	x.r.Code, x.r.LogStart, x.r.Blind = kafka.ErrOffsetOutOfRange, 9, isr.BlindSpot{Below: 5}
 }
+func (x *exchange) outOfRange(start kafka.Offset) {
+	x.r.Code, x.r.LogStart = kafka.ErrOffsetOutOfRange, start
+}
+func (x *exchange) blindDiverges(at kafka.Offset) {
+	x.diverges(at)
+	x.r.Blind.Below, x.r.IsCompared = 5, true
+}
+func (x *exchange) halfCopied() { x.f.SupersedeEnd, x.f.Origin.LedgerEpoch, x.r.Blind.Below = 9, 4, 5 }
 func (x *exchange) forced(epoch kafka.LeaderEpoch, cut kafka.Offset) {
 	x.f.Forced = isr.Surrender{Epoch: epoch, Cut: cut}
 }
@@ -111,11 +119,28 @@ func TestDecide_EveryCase(t *testing.T) {
 		{"the same without records", func(x *exchange) { x.belowBlind(); x.empty() }, follower.Restart, 9, true},
 		{"the same after a match", func(x *exchange) { x.belowBlind(); x.f.HasMatched = true }, follower.Restart, 9, true},
 		{"the same after a recovery", func(x *exchange) { x.belowBlind(); x.forced(3, 1) }, follower.Restart, 9, true},
-		{"not below it", func(x *exchange) { x.r.Code, x.r.LogStart = kafka.ErrOffsetOutOfRange, 8 }, follower.Refuse, 0, false},
+		{"at the log start without epochs", func(x *exchange) { x.outOfRange(8) }, follower.Refuse, 0, false},
+		{"at the log start with epochs", func(x *exchange) { x.outOfRange(8); x.r.Epochs = []byte{1} }, follower.Restart, 8, true},
+		{"above the log start with epochs", func(x *exchange) { x.outOfRange(7); x.r.Epochs = []byte{1} }, follower.Refuse, 0, false},
 		{"a late divergence", func(x *exchange) { x.diverges(6); x.f.HasMatched = true }, follower.Refuse, 0, false},
 		{"a divergence at the end", func(x *exchange) { x.diverges(8) }, follower.Refuse, 0, false},
 		{"an empty epoch", func(x *exchange) { x.diverges(8); x.f.LastEpoch, x.r.Blind.Below = 2, 5 }, follower.Truncate, 8, true},
 		{"below the high watermark", func(x *exchange) { x.diverges(3) }, follower.GoOffline, 0, true},
+		{"a cut of committed records that the leader has deleted", func(x *exchange) { x.diverges(3); x.r.LogStart = 4 },
+			follower.Truncate, 4, true},
+		{"the same if it has kept one", func(x *exchange) { x.diverges(2); x.r.LogStart = 3 }, follower.GoOffline, 0, true},
+		{"the same if it is blind", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 4 }, follower.GoOffline, 0, true},
+		{"the same if all records are committed", func(x *exchange) { x.diverges(3); x.r.LogStart, x.f.HighWatermark = 8, 8 },
+			follower.GoOffline, 0, true},
+		{"a blind leader lacks compacted records", func(x *exchange) { x.blindDiverges(6); x.f.Cleaned = 7 }, follower.GoOffline, 0, true},
+		{"so does another leader", func(x *exchange) { x.diverges(6); x.f.Cleaned = 7 }, follower.GoOffline, 0, true},
+		{"it has all of them", func(x *exchange) { x.blindDiverges(6); x.f.Cleaned = 6 }, follower.SetAside, 6, true},
+		{"it lacks records that have superseded others", func(x *exchange) { x.blindDiverges(6); x.f.SupersedeEnd = 7 },
+			follower.GoOffline, 0, true},
+		{"the same by a lost ledger", func(x *exchange) { x.blindDiverges(6); x.f.SupersedeEnd, x.f.Reaped = 8, 8 },
+			follower.SetAside, 6, true},
+		{"an empty epoch after a half copy", func(x *exchange) { x.blindDiverges(8); x.f.LastEpoch, x.f.SupersedeEnd = 2, 9 },
+			follower.Truncate, 8, true},
 		{"below what a recovery allows", func(x *exchange) { x.diverges(2); x.forced(3, 3) }, follower.GoOffline, 0, true},
 		{"a log from after the recovery", func(x *exchange) { x.diverges(3); x.forced(1, 3) }, follower.GoOffline, 0, true},
 		{"what a recovery allows", func(x *exchange) { x.diverges(3); x.forced(3, 3) }, follower.Surrender, 3, true},
@@ -129,6 +154,10 @@ func TestDecide_EveryCase(t *testing.T) {
 		{"the same if caught up", func(x *exchange) { x.reaped(9); x.f.HasMatched, x.r.HighWatermark = true, 8 }, follower.Append, 0, true},
 		{"a copy from one source", func(x *exchange) { x.reaped(9); x.f.Origin.Source = x.r.Told.Source(5) }, follower.Append, 0, true},
 		{"a copy from before a recovery", func(x *exchange) { x.forced(3, 8); x.f.SupersedeEnd = 9 }, follower.Recopy, 0, true},
+		{"a half copy behind a blind leader", (*exchange).halfCopied, follower.Recopy, 0, true},
+		{"the same if it began with that leader", func(x *exchange) { x.halfCopied(); x.f.Origin.LedgerEpoch = 5 }, follower.Append, 0, false},
+		{"the same if it is electable", func(x *exchange) { x.halfCopied(); x.f.IsElectable = true }, follower.Append, 0, false},
+		{"a half copy behind another leader", func(x *exchange) { x.halfCopied(); x.r.Blind.Below = 0 }, follower.Append, 0, false},
 		{"a deleted value", func(x *exchange) { x.reaped(8) }, follower.Recopy, 0, true},
 		{"a deleted value after a match", func(x *exchange) { x.reaped(8); x.f.HasMatched = true }, follower.Append, 0, false},
 		{"a higher log start", func(x *exchange) { x.r.LogStart = 3 }, follower.Append, 3, true},
@@ -153,5 +182,27 @@ func TestDecide_NeverCutsBelowTheHighWatermark(t *testing.T) {
 	want := follower.DivergedError{Leader: *x.r.Diverging, Cut: 3, HighWatermark: 4}
 	if got, ok := errors.AsType[*follower.DivergedError](err); !ok || *got != want {
 		t.Errorf("error = %v, want %v", err, &want)
+	}
+}
+
+func TestDecide_VerdictsAboutDeletedRecordsAreProvisional(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(x *exchange)
+		want   bool
+	}{
+		{"a log that cannot be compared", (*exchange).belowBlind, true},
+		{"an empty log", func(x *exchange) { x.diverges(3); x.f.Start, x.f.HighWatermark = 8, 8 }, true},
+		{"a cut below a blind leader's start", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 4 }, true},
+		{"a cut at that start", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 3 }, false},
+		{"a cut below another leader's start", func(x *exchange) { x.diverges(2); x.r.LogStart = 3 }, false},
+	} {
+		x := newExchange()
+		c.change(x)
+		err := follower.Decide(&x.f, &x.r).Err
+		got, ok := errors.AsType[*follower.DivergedError](err)
+		if !ok || got.IsProvisional != c.want {
+			t.Errorf("%s: error = %#v, want a DivergedError with IsProvisional %v", c.name, err, c.want)
+		}
 	}
 }
