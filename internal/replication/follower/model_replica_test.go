@@ -37,19 +37,22 @@ type slot struct {
 
 // disk is what a restart keeps.
 type disk struct {
-	start  kafka.Offset
-	slots  []slot // slots is indexed by offset, and meaningless below start.
-	starts logfile.Epochs
-	ledger compaction.Ledger
-	high   kafka.Offset
-
-	history logfile.Epochs // history has starts, and epochs below the log start.
-	// hasPoorHistory is known only to the model. The history begins late, or has epochs of records that a leader lacked.
-	hasPoorHistory bool
+	start kafka.Offset
+	// slots is indexed by offset. Below start, it has the records from which the replica has derived its producer state, if any.
+	slots   []slot
+	history logfile.Epochs // history has the leader epochs, also those below start.
+	ledger  compaction.Ledger
+	high    kafka.Offset
+	// storedHigh is the high watermark of the last checkpoint. A crash can move high back this far.
+	storedHigh kafka.Offset
 }
 
-func (d *disk) end() kafka.Offset { return kafka.Offset(len(d.slots)) }
-func (d *disk) epochs() epochs    { return epochs{d.starts, d.end()} }
+func (d *disk) end() kafka.Offset            { return kafka.Offset(len(d.slots)) }
+func (d *disk) epochs() epochs               { return epochs{d.history, d.end()} }
+func (d *disk) lastEpoch() kafka.LeaderEpoch { return d.history.Latest() }
+
+// hasWholeHistory reports whether the replica knows the epoch of every offset that it has ever covered.
+func (d *disk) hasWholeHistory() bool { return len(d.history) > 0 && d.history[0].Start == 0 }
 
 func (d *disk) snapshot() disk {
 	c := *d
@@ -67,30 +70,40 @@ func (d *disk) append(s slot) {
 }
 
 func (d *disk) assign(epoch kafka.LeaderEpoch) {
-	d.starts, _ = d.starts.Assign(epoch, d.end())
 	d.history, _ = d.history.Assign(epoch, d.end())
 }
 
-func (d *disk) raiseStart(to kafka.Offset) {
-	if to = min(to, d.end()); to > d.start {
-		d.start, d.starts = to, d.starts.CutPrefix(to)
+func (d *disk) raiseStart(to kafka.Offset) { d.start = max(d.start, min(to, d.end())) }
+
+// inheritance is what an emptied log knows about the offsets below its start.
+type inheritance struct {
+	derivedFrom []slot
+	history     logfile.Epochs
+}
+
+// upTo returns the inheritance of a log that begins at `start`. It includes an epoch that begins there.
+func (d *disk) upTo(start kafka.Offset) inheritance {
+	return inheritance{slices.Clone(d.slots[:start]), d.history.CutSuffix(start + 1)}
+}
+
+// restartAt empties the log, which then knows only what it inherits.
+func (d *disk) restartAt(start kafka.Offset, from inheritance) {
+	d.start, d.slots, d.history = start, make([]slot, start), from.history
+	copy(d.slots, from.derivedFrom)
+	if d.ledger.SupersedeEnd > start {
+		d.ledger = d.ledger.EndingAt(start)
 	}
 }
 
-func (d *disk) restartAt(start kafka.Offset) {
-	d.start, d.slots, d.starts = start, make([]slot, start), nil
-	d.history, d.hasPoorHistory = nil, true
-}
-
-// truncate removes whole batches, as log.Log.TruncateSuffix does.
+// truncate removes whole batches, as log.Log.TruncateSuffix does. A log that goes below its start loses its history.
 func (d *disk) truncate(to kafka.Offset) {
-	if to < d.start {
-		d.restartAt(to)
-	} else if to < d.end() {
-		to = max(d.start, d.slots[to].batch)
-		d.slots = d.slots[:to]
+	if d.start <= to && to < d.end() {
+		to = d.slots[to].batch
 	}
-	d.starts, d.history, d.ledger = d.starts.CutSuffix(to), d.history.CutSuffix(to), d.ledger.Dirtied(to)
+	if to < d.start {
+		d.start, d.history = to, nil
+	}
+	d.slots, d.history, d.ledger = d.slots[:min(to, d.end())], d.history.CutSuffix(to), d.ledger.Dirtied(to)
 }
 
 // surrender truncates as datadir.Dir.Surrender does.
@@ -110,23 +123,23 @@ func (d *disk) giveUp(to kafka.Offset) {
 	d.ledger = d.ledger.EndingAt(d.end())
 }
 
-// compact removes the superseded records below the high watermark, and with `reaps` the tombstones. It reports whether
+// compact removes the superseded records below a committed offset, and with `reaps` the tombstones. It reports whether
 // a tombstone was removed.
-func (d *disk) compact(reaps bool) (reaped bool) {
+func (d *disk) compact(end kafka.Offset, reaps bool) (reaped bool) {
 	var isSuperseded [keys]bool
-	for at := d.high - 1; at >= d.start; at-- {
+	for at := end - 1; at >= d.start; at-- {
 		s := &d.slots[at]
 		switch {
 		case s.isCompacted:
 			continue
 		case isSuperseded[s.key]:
-			s.isCompacted, d.ledger = true, d.ledger.Inherit(d.high, 0)
+			s.isCompacted, d.ledger = true, d.ledger.Inherit(end, 0)
 		case s.isTombstone && reaps:
-			s.isCompacted, d.ledger, reaped = true, d.ledger.Inherit(d.high, at+1), true
+			s.isCompacted, d.ledger, reaped = true, d.ledger.Inherit(end, at+1), true
 		}
 		isSuperseded[s.key] = true
 	}
-	d.ledger.Cleaned = max(d.ledger.Cleaned, d.high)
+	d.ledger.Cleaned = max(d.ledger.Cleaned, end)
 	return reaped
 }
 
@@ -167,8 +180,9 @@ func (d *disk) batchAt(at kafka.Offset) (base, end kafka.Offset, isFiller bool) 
 // response is a follower.Response with the records that its header stands for.
 type response struct {
 	follower.Response
-	slots      []slot
-	mayMislead bool // The leader has compared with a poor history.
+	slots        []slot
+	inheritance  inheritance // It comes with OFFSET_OUT_OF_RANGE.
+	lacksHistory bool        // The leader has lost epochs from below its log start.
 }
 
 // replica is a broker's part of the partition.
@@ -177,17 +191,18 @@ type replica struct {
 	backup *disk
 
 	// The process has these.
-	epoch       kafka.LeaderEpoch
-	rules       isr.Follower
-	forced      isr.Surrender
-	isElectable bool // Its own metadata says so, and may be old.
-	isFollowing bool
-	isOffline   bool
-	origin      follower.Origin
-	blind       isr.BlindSpot
-	reapCount   int32
-	inFlight    *response
-	divergences []response // These may arrive once more.
+	epoch         kafka.LeaderEpoch
+	rules         isr.Follower
+	forced        isr.Surrender
+	isElectable   bool // Its own metadata says so, and may be old.
+	isFollowing   bool
+	isOffline     bool
+	isProvisional bool // If it is offline, then only for this leader epoch.
+	origin        follower.Origin
+	blind         isr.BlindSpot
+	reapCount     int32
+	inFlight      *response
+	divergences   []response // These may arrive once more.
 
 	// The controller and the leader have these.
 	isInISR, isInELR bool
@@ -195,8 +210,15 @@ type replica struct {
 	reported         kafka.Offset
 
 	// Only the model knows these.
-	isAway  bool
-	isShort bool // It has lost committed records to a restore, and has not got them again.
+	isAway       bool
+	isLeftBehind bool // Tombstones were removed without it, which has been counted as a failure.
+	isShort      bool // It has lost committed records to a restore, and has not got them again.
+}
+
+// mayCompact is false while a forced recovery may still remove records that the replica takes for committed.
+func (x *replica) mayCompact() bool {
+	isPending := x.isFollowing && x.forced.Covers(x.lastEpoch()) && !x.rules.HasMatched()
+	return !isPending && !x.isOffline
 }
 
 func (x *replica) mayBeElected() bool { return x.isInISR || x.isInELR }
