@@ -185,7 +185,7 @@ func TestDecide_NeverCutsBelowTheHighWatermark(t *testing.T) {
 	}
 }
 
-func TestDecide_VerdictsAboutDeletedRecordsAreProvisional(t *testing.T) {
+func TestDecide_WhichVerdictsAreProvisional(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(x *exchange)
@@ -194,7 +194,7 @@ func TestDecide_VerdictsAboutDeletedRecordsAreProvisional(t *testing.T) {
 		{"a log that cannot be compared", (*exchange).belowBlind, true},
 		{"an empty log", func(x *exchange) { x.diverges(3); x.f.Start, x.f.HighWatermark = 8, 8 }, true},
 		{"a cut below a blind leader's start", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 4 }, true},
-		{"a cut at that start", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 3 }, false},
+		{"a cut at that start", func(x *exchange) { x.blindDiverges(3); x.r.LogStart = 3 }, true},
 		{"a cut below another leader's start", func(x *exchange) { x.diverges(2); x.r.LogStart = 3 }, false},
 	} {
 		x := newExchange()

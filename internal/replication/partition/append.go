@@ -299,6 +299,9 @@ func (p *Partition) refuseLocked(b *producer.Batch, d *producer.Decision) Append
 // compareWithLog compares a batch with its original in the local log. It runs without the partition's lock, because the disk
 // may be slow, and both batches may need decompression.
 func (p *Partition) compareWithLog(o producer.Original, b *producer.Batch, rules record.Rules) producer.Match {
+	if p.Tiered().mayHaveReplaced(o.Base) {
+		return producer.DeclaredLost
+	}
 	stored, err := p.readOriginal(o)
 	h, _ := record.ParseHeader(stored) // Without a header, h is zero and has no records.
 	switch {

@@ -44,6 +44,7 @@ func TestSearch_NamedSequences(t *testing.T) {
 
 		"a forced leader continues the store after its own records": "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
 		"it has records beyond the store":                           "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
+		"the store's records end inside its batch":                  "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
 		"the store's records are deleted":                           "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
 		"a follower is empty after records that were given up":      "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
 	} {
@@ -51,10 +52,12 @@ func TestSearch_NamedSequences(t *testing.T) {
 	}
 }
 
-// The manual lists these limits. None loses a record.
+// The manual lists these limits. None of them loses a record.
 func TestSearch_Limits(t *testing.T) {
 	// A forced recovery means that the other two replicas have failed too.
 	expect(t, "the retry of an evicted batch is stored again", mutant{}, "stall:C send:p+ evict:1 force:C start:B+ retry:p", duplicate)
+	expect(t, "the retry of a batch that the store's records split is refused", mutant{},
+		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B retry:p", refused)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 }
 
@@ -67,6 +70,7 @@ func TestSearch_EveryCrashPoint(t *testing.T) {
 		"send:p kill:A send:qq+ trim:1",
 		"send:t+ send:p kill:A commit+ send:q+ trim:2",
 		"send:p+ trim:1",
+		"send:p+ trim:1+ roll send:q+ send:q+ trim:2",
 	} {
 		for _, crash := range []string{" kill:A@", " power:A@"} {
 			for point, isLast := 0, false; !isLast && !t.Failed(); point++ {

@@ -79,6 +79,19 @@ func (s *stored) from(offset kafka.Offset) []storedRecord {
 	return slices.DeleteFunc(slices.Clone(s.records), func(r storedRecord) bool { return r.offset < offset })
 }
 
+// within returns the part of a batch that lies in [from, to).
+func (s *stored) within(from, to kafka.Offset) *stored {
+	from, to = max(from, s.BaseOffset), min(to, s.End())
+	if from == s.BaseOffset && to == s.End() {
+		return s
+	}
+	part := *s
+	part.BaseOffset, part.LastOffsetDelta = from, int32(to-from-1)
+	part.BaseSequence += kafka.Sequence(from - s.BaseOffset)
+	part.records = slices.DeleteFunc(s.from(from), func(r storedRecord) bool { return r.offset >= to })
+	return &part
+}
+
 // history is a leader's log from offset 0, as if nothing had been deleted or compacted.
 type history struct{ batches []*stored }
 
@@ -127,7 +140,9 @@ type oracle struct {
 	missing, givenUp []*stored
 	forkedIn         kafka.LeaderEpoch
 	deletedBelow     kafka.Offset
-	built, pushed    int
+	// splitAt is where the store's records have split a leader's batch. Followers copy all of that batch, with its epoch.
+	splitAt       kafka.Offset
+	built, pushed int
 }
 
 func newOracle() oracle {
@@ -187,12 +202,30 @@ func (x *execution) historyOf(m *member) []*stored {
 }
 
 // continueStore returns a history whose beginning is replaced by the records in the object store. The store has no producer
-// state, so the leader would store a retry of those records again. Their producers therefore stop; see limits.
+// state, so leaders cannot confirm a retry of those records, nor of a batch that they split. Their producers therefore stop; see
+// TestSearch_Limits.
 func (x *execution) continueStore(batches []*stored) []*stored {
+	start := x.tier.Evictable
+	split := slices.DeleteFunc(slices.Clone(below(batches, start)), func(s *stored) bool { return s.End() <= start })
 	for _, c := range x.clients {
-		c.isGone = c.isGone || slices.ContainsFunc(x.evicted, func(s *stored) bool { return s.ProducerID == c.id })
+		c.isGone = c.isGone || slices.ContainsFunc(slices.Concat(x.evicted, split), func(s *stored) bool { return s.ProducerID == c.id })
 	}
-	return slices.Concat(x.evicted, batches[len(below(batches, x.tier.Evictable)):])
+	if len(shared(x.evicted, batches)) == len(x.evicted) {
+		return batches
+	}
+	if len(split) > 0 {
+		x.splitAt = start
+	}
+	var joined []*stored
+	for _, s := range x.evicted {
+		joined = append(joined, s.within(0, start))
+	}
+	for _, s := range batches {
+		if s.End() > start {
+			joined = append(joined, s.within(start, math.MaxInt64))
+		}
+	}
+	return joined
 }
 
 // begin notes a new leader's history. Only a forced or a restored leader may lack committed records.
@@ -358,7 +391,7 @@ func (x *execution) checkAlways() {
 		if o.LogEnd < end {
 			x.found(loss, "%s may be elected, and ends at %d, below the committed offset %d", m.name, o.LogEnd, end)
 		}
-		x.checkRecords(m, below(x.read(m, 0), end))
+		x.checkRecords(m, slices.DeleteFunc(x.read(m, 0), func(s *stored) bool { return s.End() > end }))
 	}
 }
 
@@ -369,7 +402,7 @@ func (x *execution) checkRecords(m *member, held []*stored) {
 		if endOf(upTo) < s.End() {
 			x.found(wrong, "%s has offset %d below its high watermark, which is not committed", m.name, s.End()-1)
 		}
-		original := upTo[len(upTo)-1]
+		s, original := s.within(m.Log().Start(), s.End()), upTo[len(upTo)-1].within(m.Log().Start(), s.End())
 		isSubset := !slices.ContainsFunc(s.records, func(r storedRecord) bool { return !slices.Contains(original.records, r) })
 		if original.LeaderEpoch != s.LeaderEpoch || !isSubset || !x.settings.Compact && len(s.records) != len(original.records) {
 			x.found(wrong, "%s has %v of epoch %d, want %v of %d", m.name, s.records, s.LeaderEpoch, original.records, original.LeaderEpoch)
@@ -623,7 +656,7 @@ func (x *execution) compareEpochs(m *member) {
 	}
 	for _, s := range x.committed {
 		epoch, isKnown := epochs.At(s.End() - 1)
-		if (isKnown || s.End() > m.Log().Start()) && epoch != s.LeaderEpoch {
+		if (isKnown || s.End() > m.Log().Start()) && epoch != s.LeaderEpoch && s.End() > x.splitAt {
 			x.found(derived, "%s has the epochs %v, want epoch %d for offset %d", m.name, epochs, s.LeaderEpoch, s.End()-1)
 		}
 	}

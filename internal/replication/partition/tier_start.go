@@ -232,6 +232,20 @@ func (t Tiered) ApplyStart() (again bool, err error) {
 	return again, err
 }
 
+// mayHaveReplaced reports whether the store may have had another record at an offset below the local start than this leader
+// had. That is so if the record is from before the last forced recovery, and was not known to be committed then.
+func (t Tiered) mayHaveReplaced(offset kafka.Offset) bool {
+	p := t.p
+	p.mu.Lock()
+	term := p.mu.term
+	p.mu.Unlock()
+	if term.Forced == 0 || !p.Tier().Exists {
+		return false
+	}
+	_, recoveredAt := p.log.EpochHistoryFloor(term.Forced - 1)
+	return term.KeptTo <= offset && offset < min(recoveredAt, p.log.Start())
+}
+
 var errNotIdle = errors.New("the replica has got a role, or its log has changed")
 
 // BeginAt makes the log of a replica without a role begin at `start`, because the store has the records below that

@@ -37,19 +37,18 @@ func (d *Dir) Cut(l *log.Log, to kafka.Offset) error {
 // Restart empties an open log and lets it begin at start, which is at or above its end.
 // Otherwise it is as Cut.
 func (d *Dir) Restart(l *log.Log, start kafka.Offset) error {
+	if l.CompactionState().SupersedeEnd > start { // The ledger must not speak of records that the log has never got.
+		if err := l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.EndingAt(start) }); err != nil {
+			return err
+		}
+	}
 	from, to := l.Start(), l.End()
 	err := d.beginAnew(l, start, l.Restart)
-	if err != nil {
-		return err
-	}
-	if from < to {
+	if err == nil && from < to {
 		d.o.Log.Warn("this replica had only offsets below the partition's local log start, so its records were removed",
 			"topic", l.Topic(), "partition", l.Key().Partition, "from", from, "to", to, "start", start)
 	}
-	if l.CompactionState().SupersedeEnd <= start {
-		return nil
-	}
-	return l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.EndingAt(start) })
+	return err
 }
 
 // restartBelow is the same for a start that is below the log's.

@@ -87,14 +87,15 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 
 // forgetTablesBelow durably removes the stored producer tables below the offset `end`, before markers below that
 // offset are removed from the log. Such a table may show a transaction as open whose marker a replay would not
-// find. The caller must hold the log's turn lock.
-func (t *Transactions) forgetTablesBelow(end kafka.Offset) error {
+// find. The table at `spared` shows none, and stays. The caller must hold the log's turn lock.
+func (t *Transactions) forgetTablesBelow(end, spared kafka.Offset) error {
 	l := t.l
 	l.mu.Lock()
 	l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end < end })
 	l.mu.Unlock()
 	var err error
-	l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, func(list []kafka.Offset, i int) bool { return list[i] >= end })
+	isKept := func(list []kafka.Offset, i int) bool { return list[i] >= end || list[i] == spared }
+	l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, isKept)
 	if err != nil {
 		return err
 	}

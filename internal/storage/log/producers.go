@@ -163,9 +163,9 @@ func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Off
 			t.noteMissed(h.BaseOffset, corruption)
 		}
 		next = h.End()
-		// one empty batch has replaced several batches, some of which the table already covers
+		// The table ends inside this batch. It is an empty one that has replaced several, or one that the table need not remember.
 		if known := t.End(); h.BaseOffset < known && next > known {
-			h.BaseOffset, h.LastOffsetDelta = known, int32(next-known-1)
+			h.BaseOffset, h.LastOffsetDelta, h.ProducerID = known, int32(next-known-1), kafka.NoProducerID
 		}
 		switch {
 		case h.BaseOffset < t.End():

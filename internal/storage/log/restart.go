@@ -37,24 +37,15 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 		return err
 	}
 	l.disk.cutAge = 0
-	err = l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, l.now())
-	if err == nil {
-		l.disk.cutAge = 0
-		err = l.storeBounds(logfile.Bounds{Start: to, Cut: to})
+	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: to, Cutting: true}, l.now()); err != nil {
+		return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
 	}
-	if err != nil {
-		l.restartFailed(to, err)
+	l.disk.cutAge = 0
+	if err := l.storeBounds(logfile.Bounds{Start: to, Cut: to}); err != nil {
+		l.fail(err)
 		return fmt.Errorf("truncate log %s to %d: %w", l.dir, to, err)
 	}
 	return nil
-}
-
-// restartFailed takes the log offline after a failed reset. The exception is a full disk before the new start is
-// stored, because the log then still has all its records.
-func (l *Log) restartFailed(to kafka.Offset, err error) {
-	if !harmless(err) || l.disk.bounds.Start == to {
-		l.fail(err)
-	}
 }
 
 // TruncatePrefix raises the log start offset to `to`, and immediately removes the segments below it. If `to` is
@@ -87,7 +78,6 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 		return l.dropPrefix(allowed, n, now)
 	}
 	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, now); err != nil {
-		l.restartFailed(to, err)
 		return fmt.Errorf("truncate log %s up to %d: %w", l.dir, to, err)
 	}
 	return nil
@@ -111,14 +101,14 @@ func (l *Log) Restart(to kafka.Offset) error {
 		return err
 	}
 	if err := l.restartAt(allowed, logfile.Bounds{Start: to, Cut: l.disk.bounds.Cut}, l.now()); err != nil {
-		l.restartFailed(to, err)
 		return fmt.Errorf("restart log %s at %d: %w", l.dir, to, err)
 	}
 	return nil
 }
 
-// ForgetBelow durably drops the producer state and the epochs that the log has derived from its records below an offset, which
-// must be below the log end offset. The caller raises the log start to that offset next. Only the log's writer may call it.
+// ForgetBelow drops the producer state and the epochs that the log has derived from its records below an offset, which must be
+// below the log end offset. The caller raises the log start to that offset next, which makes the change durable. Only the log's
+// writer may call it.
 func (l *Log) ForgetBelow(start kafka.Offset) error {
 	l.takeTurn()
 	defer l.endTurn()
@@ -191,21 +181,45 @@ func (l *Log) takeInheritance(start kafka.Offset) inheritance {
 //
 // The old epochs go first and the inherited ones come last, because epochs prove to a leader that all else is right. The
 // inherited producers are stored before the bounds, so that no crash leaves the new start without them.
+//
+// After an error the log is offline. The exception is a full disk before the bounds are stored, because the log then still has
+// all its records.
 func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
-	to, inherited := b.Start, l.takeInheritance(b.Start)
+	inherited := l.takeInheritance(b.Start)
+	err := l.beginRestart(allowed, b, inherited.producers)
+	if harmless(err) {
+		return err
+	}
+	if err == nil {
+		err = l.finishRestart(allowed, inherited, now)
+	}
+	if err != nil {
+		l.fail(err)
+	}
+	return err
+}
+
+// beginRestart stores the bounds of a restart, after what must precede them.
+func (l *Log) beginRestart(_ permit.Permit, b logfile.Bounds, producers *producer.Table) error {
 	if err := l.markDirty(0); err != nil {
 		return err
 	}
 	if err := l.removeEpochs(); err != nil {
 		return err
 	}
-	if err := l.replaceWindow(to, inherited.producers); err != nil {
+	if err := l.replaceWindow(b.Start, producers); err != nil {
 		return err
 	}
-	if err := l.storeBounds(b); err != nil {
-		_ = l.removeTables(l.End()) // The log continues from its old end, and has to write its own tables.
-		return err
+	err := l.storeBounds(b)
+	if err != nil {
+		_ = l.removeTables(l.End()) // The log may continue from its old end, and then writes its own tables above it.
 	}
+	return err
+}
+
+// finishRestart does what the stored bounds promise.
+func (l *Log) finishRestart(allowed permit.Permit, inherited inheritance, now kafka.Timestamp) error {
+	to := inherited.start
 	next := l.active()
 	isNew := next.base != to
 	if isNew {
@@ -248,10 +262,9 @@ func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Times
 
 // replaceWindow makes a table the durable producer state at an offset. With nil it removes that state, because the log may
 // have had other records below the offset.
-func (l *Log) replaceWindow(at kafka.Offset, table *producer.Table) error {
-	name := logfile.Path(l.dir, at, logfile.SuffixWindow)
+func (l *Log) replaceWindow(at kafka.Offset, table *producer.Table) (err error) {
 	if table != nil {
-		if err := vfs.WriteFile(l.fsys, name, table.EncodeWindow()); err != nil {
+		if err := vfs.WriteFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow), table.EncodeWindow()); err != nil {
 			return err
 		}
 		l.disk.windows = insertOffset(l.disk.windows, at)
@@ -260,10 +273,10 @@ func (l *Log) replaceWindow(at kafka.Offset, table *producer.Table) error {
 	if !slices.Contains(l.disk.windows, at) {
 		return nil
 	}
-	if err := removeIfThere(l.fsys, name); err != nil {
+	isOther := func(list []kafka.Offset, i int) bool { return list[i] != at }
+	if l.disk.windows, err = l.prune(l.disk.windows, logfile.SuffixWindow, isOther); err != nil {
 		return err
 	}
-	l.disk.windows = slices.DeleteFunc(l.disk.windows, func(end kafka.Offset) bool { return end == at })
 	return l.fsys.SyncDir(l.dir)
 }
 

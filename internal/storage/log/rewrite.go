@@ -284,15 +284,11 @@ func (r *Rewrite) Replace() error {
 	})
 }
 
-// prepareSwap calls `prepare`, and then stores the producer state that the swap may change: the checksums, and the
-// batches below the log start, of which the new segments have no trace.
+// prepareSwap calls `prepare`, and then stores the checksums that the swap may change.
 func (r *Rewrite) prepareSwap(prepare func() error) error {
 	err := prepare()
 	if err == nil && r.l.StoresChecksums() {
 		err = r.l.storeChecksums(max(r.to, r.l.compactedEnd()))
-	}
-	if err == nil && r.l.remembersDeleted() {
-		err = r.l.syncWindowAt(r.to)
 	}
 	if err != nil && !errors.Is(err, ErrChanged) {
 		return r.l.broken(err)
@@ -328,8 +324,12 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	if err != nil {
 		return err
 	}
+	spared, err := l.storeDeletedBatches() // The new segments have no trace of them.
+	if err != nil {
+		return l.broken(err)
+	}
 	if transactional && !l.transactions.Plants(keepOldTables) {
-		if err := l.transactions.forgetTablesBelow(r.to); err != nil {
+		if err := l.transactions.forgetTablesBelow(r.to, spared); err != nil {
 			return l.broken(err)
 		}
 	}

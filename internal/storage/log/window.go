@@ -13,7 +13,7 @@ import (
 
 // encodedWindow is the producer table at one offset, on its way to disk. The
 // next checkpoint writes it, after it has synced what the table reflects: a
-// window on disk never speaks of batches that a crash takes away.
+// window on disk never speaks of batches that a crash takes away, unless they are deleted.
 type encodedWindow struct {
 	end      kafka.Offset
 	window   []byte // ours: everything
@@ -46,8 +46,8 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 }
 
 // writeWindows puts windows on disk, unsynced: each has a checksum, and one that
-// is lost or torn costs the next start a longer read. Only the one at the log start is
-// durable, because no read can replace it. The caller has the turn.
+// is lost or torn costs the next start a longer read. Only those up to the log start are
+// durable, because no read can replace them. The caller has the turn.
 func (l *Log) writeWindows(windows []encodedWindow) error {
 	for _, w := range windows {
 		if w.snapshot != nil {
@@ -57,7 +57,7 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 			l.disk.snapshots = insertOffset(l.disk.snapshots, w.end)
 		}
 		write := writePlain
-		if w.end == l.disk.bounds.Start {
+		if w.end <= l.disk.bounds.Start {
 			write = vfs.WriteFile
 		}
 		if err := write(l.fsys, logfile.Path(l.dir, w.end, logfile.SuffixWindow), w.window); err != nil {
@@ -92,14 +92,23 @@ func (l *Log) syncWindowsFor(start kafka.Offset) (err error) {
 	return nil
 }
 
-// remembersDeleted reports whether the producer table has a batch below the log start, and may be stored with its checksum.
-func (l *Log) remembersDeleted() bool {
+// storeDeletedBatches makes the remembered batches below the log start durable, in a window without open transactions. It returns
+// that window's offset, or NoOffset if there is nothing to store. The caller has the turn.
+func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.StoresChecksums() && l.mu.table.HasBatchBelow(l.mu.start)
+	at := l.mu.table.BatchBase(l.mu.start) // A replay must still get a batch that a trim has split.
+	if !l.StoresChecksums() || !l.mu.table.HasBatchBelow(at) {
+		l.mu.Unlock()
+		return kafka.NoOffset, nil
+	}
+	deleted := l.producersToEncodeLocked().Below(at)
+	l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end == at })
+	l.mu.Unlock()
+	return at, l.replaceWindow(at, deleted)
 }
 
-// syncWindowAt makes the window at a batch boundary durable. Its batches must be deleted or in sealed segments.
+// syncWindowAt makes the window durable at a batch boundary that the log start is about to reach or pass. Its batches need not be
+// synced, because they are deleted.
 func (l *Log) syncWindowAt(at kafka.Offset) error {
 	l.mu.Lock()
 	isNeeded := l.mu.table.HasBatchBelow(at)
@@ -125,7 +134,13 @@ func (l *Log) syncWindowAt(at kafka.Offset) error {
 	l.mu.Lock()
 	l.mu.windows = slices.DeleteFunc(l.mu.windows, isAt)
 	l.mu.Unlock()
-	return errors.Join(syncFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow)), l.fsys.SyncDir(l.dir), l.pruneWindows())
+	if err := syncFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow)); err != nil {
+		return err
+	}
+	if err := l.fsys.SyncDir(l.dir); err != nil {
+		return err
+	}
+	return l.pruneWindows()
 }
 
 func syncFile(fsys vfs.FS, name string) error {
@@ -165,7 +180,8 @@ const windowsKept = 4
 
 // pruneWindows removes windows that no cut will need: those strictly inside
 // segments, but for the newest ones. Those at segment bases stay with their
-// segment, and so does the last one up to the log start; see ForgetBelow. The caller has the turn.
+// segment, and so does the last one up to the log start; see ForgetBelow and storeDeletedBatches.
+// The caller has the turn.
 func (l *Log) pruneWindows() error {
 	l.mu.Lock()
 	bases := make([]kafka.Offset, len(l.mu.segments))

@@ -227,6 +227,18 @@ func (t *Table) HasBatchBelow(offset kafka.Offset) bool {
 	return false
 }
 
+// BatchBase returns the base offset of the remembered batch that contains an offset, or that offset if there is none.
+func (t *Table) BatchBase(offset kafka.Offset) kafka.Offset {
+	for e := t.first; e != nil; e = e.next {
+		for i := range e.count {
+			if b := e.batch(i); b.baseOffset() <= offset && offset <= b.lastOffset {
+				return b.baseOffset()
+			}
+		}
+	}
+	return offset
+}
+
 // Below returns a table of the remembered batches that end below the offset `start`, for a follower whose log begins
 // there. The follower learns the later batches from the log. No transaction is open in the result, because a log start
 // never passes an open transaction.
