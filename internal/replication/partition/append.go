@@ -299,8 +299,11 @@ func (p *Partition) refuseLocked(b *producer.Batch, d *producer.Decision) Append
 // compareWithLog compares a batch with its original in the local log. It runs without the partition's lock, because the disk
 // may be slow, and both batches may need decompression.
 func (p *Partition) compareWithLog(o producer.Original, b *producer.Batch, rules record.Rules) producer.Match {
-	if p.Tiered().mayHaveReplaced(o.Base) {
+	switch isDoubted := p.Tiered().mayHaveReplaced(o.Base); {
+	case isDoubted && o.Base < p.logStart():
 		return producer.DeclaredLost
+	case isDoubted: // Only the store can tell, even if the log has the rest of the batch.
+		return producer.NotInLog
 	}
 	stored, err := p.readOriginal(o)
 	h, _ := record.ParseHeader(stored) // Without a header, h is zero and has no records.

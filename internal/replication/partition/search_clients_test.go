@@ -105,6 +105,8 @@ func (x *execution) submit(m *member, c *client, b *offered) *write {
 	original := find(x.histories[before.Epoch].batches, b.name)
 	switch isAppended := m.Log().End() > before.LogEnd; {
 	case x.mayPostpone(w.Code):
+	case w.Code == kafka.ErrUnknownProducerID && original != nil && x.isInDoubt(original):
+		c.isGone = true
 	case w.Code != kafka.ErrNone:
 		x.found(refused, "%s refuses %s with %v: %s", m.name, b.name, w.Code, w.Message)
 	case isAppended && m.disk.Full():
@@ -121,6 +123,12 @@ func (x *execution) submit(m *member, c *client, b *offered) *write {
 // mayPostpone reports whether a leader may answer with this code and have the client retry. None may once all is healed.
 func (x *execution) mayPostpone(code kafka.ErrorCode) bool {
 	return !x.isHealed && (code == kafka.ErrNotEnoughReplicas || code == kafka.ErrNotLeaderOrFollower)
+}
+
+// isInDoubt reports whether a batch of a tiered partition is from before a forced recovery, and is deleted. No leader can then
+// tell whether the store had it, so the manual says that its retry is refused.
+func (x *execution) isInDoubt(s *stored) bool {
+	return x.tiering != nil && s.LeaderEpoch < x.state.Forced.LostAt() && s.BaseOffset < x.tier.Start
 }
 
 // mark sends a client's marker.
@@ -250,10 +258,11 @@ func (x *execution) probe(m *member) {
 		case c.isInternal:
 			x.submit(m, c, x.build(c, 1, false))
 		default:
-			for _, b := range c.batches[max(len(c.batches)-retriedMax, 0):] {
-				x.submit(m, c, b)
+			for _, b := range append(slices.Clone(c.batches[max(len(c.batches)-retriedMax, 0):]), x.build(c, 1, false)) {
+				if !c.isGone {
+					x.submit(m, c, b)
+				}
 			}
-			x.submit(m, c, x.build(c, 1, false))
 		}
 	}
 }
