@@ -72,7 +72,7 @@ func Decide(f *Facts, r *Response) Step {
 		return Step{Action: GoOffline, Err: &DivergedError{Cut: f.Start, IsUncompared: true, IsProvisional: true}}
 	// Case 7. All offsets here were deleted or evicted.
 	case r.Code == kafka.ErrOffsetOutOfRange && (r.LogStart > f.End || r.LogStart == f.End && len(r.Epochs) > 0):
-		return Step{Action: Restart, To: r.LogStart}
+		return Step{Action: Restart, To: r.LogStart, KeepsProducers: f.hasOnlyCommitted(r)}
 	case r.Code == kafka.ErrOffsetOutOfRange: // Case 8.
 		return Step{Action: Refuse, Err: fmt.Errorf("out of the range of a log that starts at %d", r.LogStart)}
 	case r.Diverging != nil:
@@ -98,6 +98,12 @@ func (f *Facts) isUncomparable(r *Response) bool {
 	}
 	return !r.IsCompared && !f.HasMatched && !f.predatesRecovery() && r.Blind.MayHideAcked(f.LastEpoch) &&
 		f.Start < kept && kept <= r.LogStart
+}
+
+// hasOnlyCommitted reports whether the high watermark proves all records below the leader's log start, although the epochs do
+// not. The follower's producer state is then right, whereas an earlier release may have left the leader with a wrong one.
+func (f *Facts) hasOnlyCommitted(r *Response) bool {
+	return f.HighWatermark == r.LogStart && r.Diverging == nil && !r.Blind.Exists() && !f.predatesRecovery()
 }
 
 func (f *Facts) decideDivergence(r *Response) Step {
@@ -194,7 +200,7 @@ type Step struct {
 	Origin Origin // Origin replaces Facts.Origin, unless it is zero.
 
 	BatchSize            int          // Rewind: the size of the first batch, which is the only one to take.
-	KeepsProducers       bool         // Reopen and Rewind: the producer state below To stays. A Rewind also keeps the epochs.
+	KeepsProducers       bool         // Restart, Reopen and Rewind: the producer state below To stays. A Rewind also keeps the epochs.
 	SupersedeEnd, Reaped kafka.Offset // Append: the compaction ledger is first raised to these.
 	Clips                bool         // Append: the first batch is a filler, whose part below the log end is dropped.
 	storesFirst          bool
@@ -262,7 +268,7 @@ type Response struct {
 	Epoch                   kafka.LeaderEpoch // Epoch and From are those of the request.
 	From                    kafka.Offset
 	Code                    kafka.ErrorCode
-	Diverging               *isr.EpochEnd        // Diverging comes instead of records (KIP-595).
+	Diverging               *isr.EpochEnd        // Diverging comes instead of records (KIP-595), or with Epochs.
 	Records                 []byte               // Records are whole batches. They are not kept, and may be changed.
 	HighWatermark, LogStart kafka.Offset         // LogStart is the leader's local start, also with OFFSET_OUT_OF_RANGE.
 	Told                    compaction.PeerState // Told is the leader's compaction state.

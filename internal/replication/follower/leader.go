@@ -28,6 +28,8 @@ type Comparison struct {
 	Verdict    Verdict
 	Diverging  isr.EpochEnd
 	IsCompared bool // See Response.
+	// HasTail is true if the leader has a later epoch than the follower for the follower's last offset.
+	HasTail bool
 }
 
 // Verdict says how a leader responds to a position.
@@ -37,7 +39,7 @@ type Verdict uint8
 const (
 	Matches     Verdict = iota // The position counts as the follower's progress, and it gets records.
 	Diverges                   // The follower gets Comparison.Diverging.
-	MustRestart                // The follower gets OFFSET_OUT_OF_RANGE, with the leader's producers and epochs up to its start.
+	MustRestart                // The follower gets OFFSET_OUT_OF_RANGE, the leader's producers and epochs, and Diverging if HasTail.
 	IsAhead                    // The follower gets only OFFSET_OUT_OF_RANGE.
 )
 
@@ -48,7 +50,7 @@ func Compare(l LeaderLog, p Position) Comparison {
 	at, diverges := isr.Diverges(l.Floor, isr.EpochEnd{Epoch: p.LastEpoch, End: p.End})
 	isKnown := l.Floor.Epoch != kafka.NoLeaderEpoch
 	mayHaveOnlyCopy := l.IsBlind && p.Start < p.End
-	c := Comparison{Diverging: at, IsCompared: mayHaveOnlyCopy && isKnown}
+	c := Comparison{Diverging: at, IsCompared: mayHaveOnlyCopy && isKnown, HasTail: diverges && at.End < p.End}
 	isUnprovenAtStart := p.End == l.Start && p.End > 0 && (diverges || !isKnown)
 	switch {
 	case diverges && mayHaveOnlyCopy: // The follower decides what it saves.

@@ -73,6 +73,7 @@ func TestCompare_EveryCase(t *testing.T) {
 		if got.Verdict != follower.Diverges { // No other verdict uses the field.
 			got.Diverging = isr.EpochEnd{}
 		}
+		got.HasTail = false // TestWrongHistory_DoesNotSpread of package partition shows what it is for.
 		if got != c.want {
 			t.Errorf("%s: Compare = %+v, want %+v", c.name, got, c.want)
 		}

@@ -564,6 +564,9 @@ func (m *model) respond(x *replica) (r response) {
 		return r
 	case c.Verdict == follower.MustRestart:
 		r.Code, r.inheritance = kafka.ErrOffsetOutOfRange, l.upTo(l.start)
+		if c.HasTail {
+			r.Diverging = &c.Diverging
+		}
 		if len(r.inheritance.history) > 0 {
 			r.Epochs = r.inheritance.history.Encode()
 		}
@@ -699,7 +702,11 @@ func (m *model) apply(x *replica, r response, hasRewound bool) {
 	case follower.Recopy:
 		x.giveUp(x.start)
 	case follower.Restart:
-		x.restartAt(step.To, r.inheritance)
+		inherited := r.inheritance
+		if step.KeepsProducers {
+			inherited.derivedFrom = x.slots[:step.To]
+		}
+		x.restartAt(step.To, inherited)
 		x.rules.Restarted(step.To)
 	}
 	if x.end() < before.end() {

@@ -111,6 +111,9 @@ func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result
 	switch {
 	case result.Code != kafka.ErrNone:
 	case c.Verdict == follower.MustRestart:
+		if c.HasTail && r.TakesEpochs {
+			result.Diverging = new(c.Diverging)
+		}
 		return p.restartAnswerLocked(r, result)
 	case c.Verdict == follower.Diverges:
 		result.Diverging = new(c.Diverging)

@@ -81,14 +81,8 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		p.tombstonesLocked().origin = step.Origin
 		p.mu.Unlock()
 	}
-	if step.KeepsProducers {
-		var epochs []byte
-		if step.Action == follower.Rewind {
-			epochs = p.log.EpochsUpTo(step.To)
-		}
-		if err := p.log.Inherit(step.To, p.log.ProducersBelow(step.To), epochs); err != nil {
-			return p.unfit(r.From, err)
-		}
+	if err := p.inherit(step, r); err != nil {
+		return p.unfit(r.From, err)
 	}
 	switch step.Action {
 	case follower.Ignore:
@@ -105,10 +99,6 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		return fmt.Errorf("%s-%d: %w", p.Topic(), p.id.Partition, step.Err)
 	case follower.Append:
 		return p.appendResponse(step, r, a)
-	case follower.Restart:
-		if err := p.log.Inherit(step.To, r.Producers, r.Epochs); err != nil {
-			return p.unfit(r.From, err)
-		}
 	case follower.Rewind:
 		r.Records = r.Records[:step.BatchSize]
 		if err := record.Verify(r.Records); err != nil {
@@ -121,6 +111,24 @@ func (p *Partition) takeStep(step follower.Step, r *Replicated, a *after) error 
 		return p.takeStep(p.decide(r, true), r, a)
 	}
 	return p.remove(step, r, a)
+}
+
+// inherit gives the log the producers and the epochs with which a step lets it begin anew.
+func (p *Partition) inherit(step follower.Step, r *Replicated) error {
+	var producers, epochs []byte
+	switch step.Action {
+	case follower.Restart:
+		producers, epochs = r.Producers, r.Epochs
+	case follower.Rewind:
+		epochs = p.log.EpochsUpTo(step.To)
+	case follower.Reopen:
+	default:
+		return nil
+	}
+	if step.KeepsProducers {
+		producers = p.log.ProducersBelow(step.To)
+	}
+	return p.log.Inherit(step.To, producers, epochs)
 }
 
 // remove carries out every step that truncates or empties a follower's log. Nothing is fetched or submitted to the

@@ -371,7 +371,7 @@ func (x *execution) enableCompaction() {
 // compact runs one round of the log cleaner, which waits for no replica outside the ISR.
 func (x *execution) compact(m *member) {
 	x.enableCompaction()
-	x.must(m.Log().Roll())
+	x.must(m.CloseSegment(m.Log().Writes()))
 	m.flush()
 	m.dir.Upkeep(true)
 	round, err := compactionsvc.Begin(m.Partition, compactionsvc.Job{Rand: m.ground.Rand, Now: x.now,

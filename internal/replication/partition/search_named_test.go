@@ -72,7 +72,7 @@ func TestSearch_EveryCrashPoint(t *testing.T) {
 		"send:p kill:A send:qq+ trim:1",
 		"send:t+ send:p kill:A commit+ send:q+ trim:2",
 		"send:p+ trim:1",
-		"send:p+ trim:1+ roll send:q+ send:q+ trim:2",
+		"send:p+ trim:1+ drop send:q+ send:q+ trim:2",
 	} {
 		for _, crash := range []string{" kill:A@", " power:A@"} {
 			for point, isLast := 0, false; !isLast && !t.Failed(); point++ {

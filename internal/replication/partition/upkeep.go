@@ -20,14 +20,14 @@ type Upkeep struct {
 // back that were deleted long enough ago. It deletes nothing by the topic's retention, but a leader says what is due.
 // It waits for the disk.
 func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
+	rollErr := p.log.AllowRoll()
 	p.mu.Lock()
 	role, hw := p.mu.role, p.highLocked()
 	if role == idle || p.mu.failed != nil {
 		p.mu.Unlock()
 		return Upkeep{}, nil
 	}
-	var rollErr error
-	if role == leads {
+	if rollErr == nil && role == leads {
 		_, rollErr = p.log.RollExpired(now, hw)
 	}
 	if rollErr == nil && role == leads {
@@ -100,8 +100,11 @@ func (p *Partition) sweep(now kafka.Timestamp, deleted []log.Deleted) (done Upke
 	return done, err
 }
 
-// CloseSegment begins a new segment where the one with this file name is being written.
+// CloseSegment begins a new segment where the one with this file name is being written. It may wait for the disk.
 func (p *Partition) CloseSegment(file string) error {
+	if err := p.log.AllowRoll(); err != nil {
+		return err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.role == idle || p.mu.role == follows && p.mu.following.cutting || p.mu.failed != nil || p.log.Writes() != file {

@@ -138,9 +138,9 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp, f
 		return s, nil
 	}
 	// A segment that is larger than it should be is better than an append that
-	// fails for want of a file descriptor, or takes the last one.
+	// fails for want of a file descriptor, takes the last one, or waits for the disk.
 	fits := s.position.size+size <= logfile.SegmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32
-	if fits && !l.files.mayRoll() {
+	if fits && (!l.files.mayRoll() || l.postponesRoll()) {
 		return s, nil
 	}
 	if err := l.roll(); err != nil {
@@ -368,7 +368,7 @@ func (l *Log) Writes() string {
 }
 
 // Roll closes the active segment and begins a new one at End, unless the active
-// one is empty. It is the writer's.
+// one is empty or the roll waits for AllowRoll. It is the writer's.
 func (l *Log) Roll() error {
 	if err := l.usable(); err != nil {
 		return err
@@ -376,7 +376,7 @@ func (l *Log) Roll() error {
 	l.mu.Lock()
 	empty := l.activeLocked().size == 0
 	l.mu.Unlock()
-	if empty {
+	if empty || l.postponesRoll() {
 		return nil
 	}
 	return l.roll()

@@ -220,6 +220,8 @@ type Log struct {
 		inherited inheritance     // see Inherit
 		// inheritedChecksums are those of InheritChecksums, until their batches are appended.
 		inheritedChecksums *producer.Table
+		// nextStart is the last offset to which the log start was about to be raised, and rollsAt the last end for AllowRoll.
+		nextStart, rollsAt kafka.Offset
 		// sinceWindow counts the bytes appended since the table was last encoded.
 		sinceWindow int64
 		recent      recentBatches

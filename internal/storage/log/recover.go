@@ -466,9 +466,6 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 	if err := l.replay(table); err != nil {
 		return fmt.Errorf("rebuild producer table: %w", err)
 	}
-	if from < v.bounds.Start && v.end == v.bounds.Start {
-		return l.syncWindowsFor(v.end)
-	}
 	l.mu.sinceWindow = windowMinBytes
 	if len(unreadable) == 0 && from >= l.activeLocked().base { // not more than was read for it: most logs have too little for a file
 		l.mu.sinceWindow = 0

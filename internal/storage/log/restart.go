@@ -89,13 +89,18 @@ func (l *Log) Restart(to kafka.Offset) error {
 	if to > l.End() {
 		return l.TruncatePrefix(to)
 	}
-	// With a segment at `to`, recovery drops the older ones as soon as the new start is stored.
-	if err := l.Roll(); err != nil {
-		return err
-	}
 	l.takeTurn()
 	defer l.endTurn()
+	if err := l.usable(); err != nil {
+		return err
+	}
 	invariant.Check(to == l.End(), "log %s begins anew at %d, below its end %d", l.dir, to, l.End())
+	if err := l.allowRoll(); err != nil {
+		return err
+	}
+	if err := l.Roll(); err != nil { // With a segment at `to`, recovery drops the older ones as soon as the new start is stored.
+		return err
+	}
 	allowed, err := l.grant(permit.StartRaised, l.Start(), to)
 	if err != nil {
 		return err
@@ -235,7 +240,7 @@ func (l *Log) finishRestart(allowed permit.Permit, inherited inheritance, now ka
 	} else {
 		gone = l.exchangeLocked(0, len(l.mu.segments)-1)
 	}
-	l.mu.start, l.mu.end, l.mu.windows = to, to, nil
+	l.mu.start, l.mu.end, l.mu.windows, l.mu.rollsAt = to, to, nil, 0
 	l.mu.given = l.mu.given.CutSuffix(to)
 	l.setEpochsLocked(inherited.epochs)
 	l.transactions.installLocked(cmp.Or(inherited.producers, producer.NewAt(to)), nil)

@@ -175,7 +175,7 @@ func (l *Log) storeStart(allowed permit.Permit) error {
 
 // storeRaisedStart stores a higher log start, after what must outlast the records below it.
 func (l *Log) storeRaisedStart(_ permit.Permit, start kafka.Offset) error {
-	if err := l.syncWindowsFor(start); err != nil {
+	if err := l.syncWindowFor(start); err != nil {
 		return err
 	}
 	if err := l.storeEpochHistory(start); err != nil {

@@ -113,10 +113,10 @@ func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, en
 	if err := l.reloadTable(end); err != nil {
 		return err
 	}
-	if err := l.syncWindowsFor(l.Start()); err != nil { // The log may be empty now.
-		return err
-	}
 	if ends {
+		if err := l.allowRoll(); err != nil {
+			return err
+		}
 		if err := l.rollAtTruncation(allowed, s, position, end); err != nil {
 			return err
 		}
@@ -246,7 +246,7 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64, kept
 	l.mu.given = l.mu.given.CutSuffix(end)
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(end)
-	l.mu.windows = nil
+	l.mu.windows, l.mu.rollsAt = nil, 0
 	s.cutLocked(position, end, l.unstored(kept))
 	s.cutWoundsLocked(position)
 	s.revokePages(position, logfile.SegmentBytesMax)

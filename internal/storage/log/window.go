@@ -68,24 +68,61 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 	return nil
 }
 
-// syncWindowsFor makes the producer state durable that must outlast the records below the offset `start`. Recovery drops a
-// segment as soon as the next one begins at or below the log start. So it needs the window at the base of the segment with
-// that offset. If the log ends there, it also needs the window at the end, where any roll may begin a segment.
-//
-// A full disk is no error, because it must not prevent a deletion. The caller has the turn.
-func (l *Log) syncWindowsFor(start kafka.Offset) (err error) {
-	if !l.StoresChecksums() {
+// Recovery drops a segment as soon as the next one begins at or below the log start, and would then forget its producers. So the
+// window at a segment's base is made durable before the log start reaches that segment, and before a segment begins at the
+// log start. A full disk is no error in either case, because it must not prevent a deletion.
+
+// syncWindowFor is called before the log start is raised to `start`. The caller has the turn.
+func (l *Log) syncWindowFor(start kafka.Offset) error {
+	l.mu.Lock()
+	l.mu.nextStart = start
+	base, oldStart := floorSegment(l.mu.segments, start).base, l.mu.start
+	l.mu.Unlock()
+	if base <= oldStart {
 		return nil
 	}
+	return l.unlessHarmless(l.syncWindowAt(base))
+}
+
+// AllowRoll lets a log roll whose records are all deleted. Until then, it continues its active segment. Trims do not do this
+// themselves, because they are much more frequent than rolls. AllowRoll waits for the disk only if it has something to store.
+func (l *Log) AllowRoll() error {
+	if !l.postponesRoll() {
+		return nil
+	}
+	l.takeTurn()
+	defer l.endTurn()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.allowRoll()
+}
+
+// allowRoll is AllowRoll for a caller that has the turn.
+func (l *Log) allowRoll() error {
+	end := l.End()
+	if !l.postponesRoll() {
+		return nil
+	}
+	if err := l.unlessHarmless(l.syncWindowAt(end)); err != nil {
+		return err
+	}
 	l.mu.Lock()
-	base, end, oldStart := floorSegment(l.mu.segments, start).base, l.mu.end, l.mu.start
-	l.mu.Unlock()
-	if base > oldStart {
-		err = l.syncWindowAt(base)
-	}
-	if err == nil && start == end && base < end {
-		err = l.syncWindowAt(end)
-	}
+	defer l.mu.Unlock()
+	l.mu.rollsAt = end
+	return nil
+}
+
+// postponesRoll reports whether a roll has to wait for AllowRoll, or for the next record.
+func (l *Log) postponesRoll() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	end := l.mu.end
+	return (l.mu.start == end || l.mu.nextStart == end) && l.mu.rollsAt != end && l.activeLocked().base < end &&
+		l.StoresChecksums() && l.mu.table.HasBatchBelow(end)
+}
+
+func (l *Log) unlessHarmless(err error) error {
 	if err != nil && !harmless(err) {
 		return l.broken(err)
 	}
@@ -111,7 +148,7 @@ func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 // synced, because they are deleted.
 func (l *Log) syncWindowAt(at kafka.Offset) error {
 	l.mu.Lock()
-	isNeeded := l.mu.table.HasBatchBelow(at)
+	isNeeded := l.StoresChecksums() && l.mu.table.HasBatchBelow(at)
 	if isNeeded && at == l.mu.end && at != l.activeLocked().base {
 		l.encodeWindowLocked(false)
 	}
@@ -137,10 +174,7 @@ func (l *Log) syncWindowAt(at kafka.Offset) error {
 	if err := syncFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow)); err != nil {
 		return err
 	}
-	if err := l.fsys.SyncDir(l.dir); err != nil {
-		return err
-	}
-	return l.pruneWindows()
+	return l.fsys.SyncDir(l.dir)
 }
 
 func syncFile(fsys vfs.FS, name string) error {

@@ -56,10 +56,20 @@ func TestSetStart_KeepsTheProducersAfterManyRolls(t *testing.T) {
 	wantProducerAfterPowerCuts(t, disk)
 }
 
+func TestAppend_BeginsNoSegmentAtTheStartWithoutItsWindow(t *testing.T) {
+	l, o, disk := logWithProducer(t)
+	o.Config.SegmentBytes = l.Size() + 1
+	l.SetConfig(o.Config)
+	must(t, errors.Join(l.Sync(), l.SetStart(1)))
+	appendBatch(t, l, 1, 10, 1)
+	must(t, l.Sync())
+	wantProducerAfterPowerCuts(t, disk)
+}
+
 // The roll leaves a window in memory that has the name of the durable one.
 func TestCheckpoint_KeepsTheWindowBelowTheStartDurable(t *testing.T) {
 	l, _, disk := logWithProducer(t)
-	must(t, errors.Join(l.Sync(), l.SetStart(1), l.Roll()))
+	must(t, errors.Join(l.Sync(), l.SetStart(1), l.AllowRoll(), l.Roll()))
 	appendBatch(t, l, 1, 10, 1)
 	appendBatch(t, l, 1, 10, 1)
 	must(t, errors.Join(l.Sync(), l.SetStart(2)))
