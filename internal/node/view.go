@@ -216,7 +216,8 @@ func (n *Node) checks() []finding.Finding {
 	}
 	out = slices.Concat(out, n.strayDirectories(), n.retainedReplicaChecks(), n.keptOldCopies(), n.joiningReplicas())
 	replicas := withoutDeleted(n.broker.Partitions())
-	out = slices.Concat(out, diverged(n.quorum.Image(), n.dir.Identity().NodeID, replicas), failedReplicas(replicas), deniedFiles(n.broker.Denied()))
+	out = slices.Concat(out, diverged(n.quorum.Image(), n.dir.Identity().NodeID, replicas), failedReplicas(replicas),
+		deniedFiles(n.broker.Denied()))
 	out = append(out, tierRecovery(n.broker.FailedTierRecoveries())...)
 	out = append(out, n.files.checks(n.o.Env.Clock)...)
 	out = append(out, n.serviceChecks()...)

@@ -40,7 +40,8 @@ type execution struct {
 	failures int
 
 	isPadded, hasOldFollowers, pushes, hasLostEpochs, isHealed bool
-	hasOutlived                                                bool // The last broker with a crash point had finished its work before that point.
+	// hasOutlived is true if the last broker with a crash point had finished its work before that point.
+	hasOutlived bool
 }
 
 // member is a broker with its replica.

@@ -101,7 +101,9 @@ var eventKinds = map[string]*eventKind{
 	"commit": {
 		may: func(x *execution, _ *member, _ string) bool { return x.mayEndTxn() && x.client('t').unanswered() == 0 },
 		do:  just(func(x *execution) { x.endTxn(true) })},
-	"abort":  {may: func(x *execution, _ *member, _ string) bool { return x.mayEndTxn() }, do: just(func(x *execution) { x.endTxn(false) })},
+	"abort": {
+		may: func(x *execution, _ *member, _ string) bool { return x.mayEndTxn() },
+		do:  just(func(x *execution) { x.endTxn(false) })},
 	"resend": {may: isWritable, do: just((*execution).resendAll)},
 	// The producer repeats its last batch, even if it has stopped.
 	"retry": {may: isWritable, do: func(x *execution, _ *member, arg string) {
@@ -144,10 +146,12 @@ var eventKinds = map[string]*eventKind{
 		do:  on(func(_ *execution, m *member) { m.deaf = true })},
 
 	// Deletion and upkeep.
-	"trim":   {may: (*execution).mayTrim, do: func(x *execution, _ *member, arg string) { x.trim(offsetIn(arg)) }},
-	"evict":  {may: (*execution).mayEvict, do: func(x *execution, _ *member, arg string) { x.evict(offsetIn(arg)) }},
-	"retain": {may: func(x *execution, _ *member, _ string) bool { return x.leader() != nil && x.built > 0 }, do: just((*execution).retain)},
-	"roll":   {may: isUp, do: onEach(func(x *execution, m *member) { x.must(m.Log().Roll()); m.noteFiles("roll") })},
+	"trim":  {may: (*execution).mayTrim, do: func(x *execution, _ *member, arg string) { x.trim(offsetIn(arg)) }},
+	"evict": {may: (*execution).mayEvict, do: func(x *execution, _ *member, arg string) { x.evict(offsetIn(arg)) }},
+	"retain": {
+		may: func(x *execution, _ *member, _ string) bool { return x.leader() != nil && x.built > 0 },
+		do:  just((*execution).retain)},
+	"roll": {may: isUp, do: onEach(func(x *execution, m *member) { x.must(m.Log().Roll()); m.noteFiles("roll") })},
 	// The segments below the log start are dropped. "checkpoint" also makes a checkpoint afterwards.
 	"drop":       {may: isUp, do: onEach((*execution).drop)},
 	"checkpoint": {may: isUp, do: onEach(func(x *execution, m *member) { x.drop(m); m.dir.Upkeep(true); m.noteFiles("checkpoint") })},

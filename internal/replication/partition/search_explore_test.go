@@ -249,10 +249,11 @@ func (x *execution) describe(m *member) string {
 	fmt.Fprintf(&s, "%s %s high %d durable %d", m.name, rangeOf(l), o.HighWatermark, o.Durable)
 	_, hasMatched := m.Progress()
 	proposal, proposes := m.ISRProposal()
+	flags := []string{"down", "deaf", "fenced", "restored", "full", "matched", "blind", "pushed", "offline", "leads"}
 	for i, is := range []bool{m.down, m.deaf, m.fenced, m.isShort, m.disk.Full(), hasMatched, m.Tail().BlindSpot().Exists(),
 		m.parked != nil, isDiverged(m.Err()), o.Leading} {
 		if is {
-			s.WriteString([]string{" down", " deaf", " fenced", " restored", " full", " matched", " blind", " pushed", " offline", " leads"}[i])
+			s.WriteString(" " + flags[i])
 		}
 	}
 	if m.deaf {

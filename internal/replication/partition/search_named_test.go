@@ -13,7 +13,8 @@ func expect(t *testing.T, name string, m mutant, line, kind string) {
 	t.Helper()
 	found, isPossible := replay(m, parseSequence(line), nil)
 	if found.kind != kind || !isPossible {
-		t.Errorf("%s: -line '%s'\nfinding %q, want %q (every event could happen: %t): %s", name, line, found.kind, kind, isPossible, found.text)
+		t.Errorf("%s: -line '%s'\nfinding %q, want %q (every event could happen: %t): %s",
+			name, line, found.kind, kind, isPossible, found.text)
 	}
 }
 
@@ -42,12 +43,12 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
 		"compaction removes the window of the log start": "send:p+ retain+ send:t+ abort+ send:q+ reap blackout:A",
 
-		"a forced leader continues the store after its own records": "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
-		"it has records beyond the store":                           "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
-		"the store's records end inside its batch":                  "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
-		"its own records are evicted later":                         "send:p fetch:B restart:B force:B start:A+ evict:1",
-		"the store's records are deleted":                           "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
-		"a follower is empty after records that were given up":      "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
+		"a forced leader continues the store":        "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
+		"it has records beyond the store":            "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
+		"the store's records end inside its batch":   "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
+		"its own records are evicted later":          "send:p fetch:B restart:B force:B start:A+ evict:1",
+		"the store's records are deleted":            "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
+		"a follower is empty after given-up records": "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
 	} {
 		expect(t, name, mutant{}, line, "")
 	}
@@ -59,7 +60,8 @@ func TestSearch_Limits(t *testing.T) {
 	expect(t, "the retry of an evicted batch is stored again", mutant{}, "stall:C send:p+ evict:1 force:C start:B+ retry:p", duplicate)
 	expect(t, "the retry of a batch that the store's records split is refused", mutant{},
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B retry:p", refused)
-	expect(t, "it is also refused after a trim", mutant{}, "send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
+	expect(t, "it is also refused after a trim", mutant{},
+		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 }
 

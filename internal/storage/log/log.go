@@ -147,7 +147,7 @@ type Replay struct {
 // Methods of the writer are called by one caller at a time, in practice under
 // the partition's mutex: the kinds of Append, AssignEpoch, Roll, RollExpired,
 // ExpireProducers, ShedProducers, TruncateSuffix, TruncatePrefix, Restart, Close. Of these, the last
-// three wait for the disk, and nothing may be appended meanwhile. Everything
+// four wait for the disk, and nothing may be appended meanwhile. Everything
 // else may be called at any time by anybody.
 type Log struct {
 	fsys        *permit.Scope    // ends with the log

@@ -56,7 +56,8 @@ func TestRestored_NobodyWaitsForADivergedReplica(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
 				withLog := func(f *brokertest.Cluster) { f.Brokers[0].Log = &logtest.Buffer{} }
-				f, late := outage{brokers: 3, write: writeAndWait, whileDown: withLog, whileAway: trimAndCutPower(t, 15, x.whileDown)}.play(t)
+				o := outage{brokers: 3, write: writeAndWait, whileDown: withLog, whileAway: trimAndCutPower(t, 15, x.whileDown)}
+				f, late := o.play(t)
 				defer f.StopAll()
 				m, first := &mesh{Cluster: f}, f.Brokers[0]
 				wantNoWait(t, "health", m.health(first), "broker 3, diverged: ", x.step)
