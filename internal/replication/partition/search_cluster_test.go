@@ -416,10 +416,10 @@ func (x *execution) progress(m *member) (report message, ok bool) {
 		return message{}, false
 	}
 	return message{to: leader, text: fmt.Sprint("report", m.id, p), deliver: func() {
-		if isPushed {
-			leader.Pushes().Reported(isr.Report{Replica: m.id, Epoch: incarnation, Durable: p.Durable}, p.Epoch)
+		if isPushed { // A refused report is sent again in the next round.
+			_ = leader.Pushes().Reported(isr.Report{Replica: m.id, Epoch: incarnation, Durable: p.Durable}, p.Epoch)
 		} else {
-			leader.ReplicaProgress(m.id, incarnation, p)
+			_ = leader.ReplicaProgress(m.id, incarnation, p)
 		}
 	}}, true
 }

@@ -56,10 +56,7 @@ func isDiverged(err error) bool {
 }
 
 // The records have timestamps out of order, from firstTime up to firstTime+times.
-const (
-	firstTime kafka.Timestamp = 1000
-	times                     = 7
-)
+const firstTime, times = 1000, 7
 
 // stored is a batch that a leader has appended.
 type stored struct {
@@ -617,7 +614,7 @@ func (x *execution) compare(m *member) {
 			x.found(wrong, "%s serves %v from offset %d on, want %v", m.name, got, from, want)
 		}
 	}
-	for at := firstTime; at <= firstTime+times; at++ {
+	for at := kafka.Timestamp(firstTime); at <= firstTime+times; at++ {
 		want := kafka.NoOffset
 		for _, s := range slices.Backward(held) {
 			if rest := s.from(l.Start()); s.Attributes.Control() && s.Count > 0 {
