@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -185,15 +186,19 @@ var eventKinds = map[string]*eventKind{
 	"fill": {isFailure: true, may: isUp, do: onEach(func(x *execution, m *member) { x.fill(m, true) })},
 }
 
-// parseEvent panics if the word is no event.
+// isWellFormed matches the events with their arguments.
+var isWellFormed = regexp.MustCompile(
+	`^((send|retry):(p+|q+|t+|n+)|(trim|evict):\d|(kill|power):[ABC]@\d*|[a-z1-]+(:[ABC])?)\+?$`).MatchString
+
+// parseEvent returns an event without a kind if the word is none.
 func parseEvent(text string) event {
 	e := event{text: text, point: -1}
 	rest, catchesUp := strings.CutSuffix(text, "+")
 	rest, point, hasPoint := strings.Cut(rest, "@")
 	name, arg, _ := strings.Cut(rest, ":")
-	e.kind, e.arg, e.catchesUp = eventKinds[name], arg, catchesUp
-	if e.kind == nil {
-		panic("there is no event " + text)
+	e.arg, e.catchesUp = arg, catchesUp
+	if isWellFormed(text) {
+		e.kind = eventKinds[name]
 	}
 	if hasPoint {
 		e.point = int(offsetIn(point))

@@ -3,6 +3,7 @@ package partition_test
 // This file enumerates, draws and shortens the search's sequences.
 
 import (
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -95,16 +96,15 @@ func (x *execution) step(e event) {
 	check()
 }
 
-// replay runs a sequence and its checks. It reports whether every event could happen, and skips the others.
-func replay(m mutant, s sequence, trace io.Writer) (found finding, isPossible bool) {
-	isPossible = true
+// replay runs a sequence and its checks. It skips the events that cannot happen, and returns them.
+func replay(m mutant, s sequence, trace io.Writer) (found finding, impossible sequence) {
 	found = attempt(m, func(x *execution) {
 		if trace != nil {
-			defer x.trace(trace, "at the end")
+			defer x.trace(trace, "after the healing, and after each replica has led and got the producers' next batches")
 		}
 		for _, e := range s {
 			if !x.may(e) {
-				isPossible = false
+				impossible = impossible.with(e)
 				continue
 			}
 			x.step(e)
@@ -114,7 +114,7 @@ func replay(m mutant, s sequence, trace io.Writer) (found finding, isPossible bo
 		}
 		x.check()
 	})
-	return found, isPossible
+	return found, impossible
 }
 
 // report notes a finding with the shortest sequence that has one of its kind.
@@ -264,24 +264,39 @@ func (x *execution) describe(m *member) string {
 	}
 	s.WriteString(" epochs")
 	for epoch, end := l.EpochHistoryFloor(x.state.LeaderEpoch); epoch != kafka.NoLeaderEpoch; epoch, end = l.EpochHistoryFloor(epoch - 1) {
-		fmt.Fprintf(&s, " %d<%d", epoch, end)
+		fmt.Fprintf(&s, " %d(to %d)", epoch, end)
 	}
 	for _, p := range l.Producers().Producers() {
-		fmt.Fprintf(&s, " producer %d/%d:%d@%d,%d", p.ID, p.Epoch, p.LastSequence, p.LastOffset, p.TxnFirst)
+		fmt.Fprintf(&s, "; producer %d in epoch %d has sequence %d at %d, open from %d", p.ID, p.Epoch, p.LastSequence, p.LastOffset,
+			p.TxnFirst)
 	}
 	if ledger := l.Ledger(); !ledger.IsZero() {
 		fmt.Fprint(&s, " compacted ", ledger.Cleaned, ledger.SupersedeEnd, ledger.Reaped)
 	}
-	fmt.Fprint(&s, " size ", l.Size(), " ", m.files)
+	fmt.Fprint(&s, "; ", l.Size(), " bytes; files: ", m.files)
 	return s.String()
 }
 
 func (x *execution) trace(w io.Writer, what string) {
 	s := &x.state
-	fmt.Fprintf(w, "%s: leader %d in epoch %d, ISR %v, ELR %v, committed %d, tier %+v\n", what, s.Leader, s.LeaderEpoch, s.ISR, s.ELR,
-		endOf(x.committed), x.tier)
+	names := func(ids ...kafka.BrokerID) (text string) {
+		for _, m := range x.members {
+			if slices.Contains(ids, m.id) {
+				text += m.name
+			}
+		}
+		return cmp.Or(text, "none")
+	}
+	fmt.Fprintf(w, "%s: leader %s in epoch %d, ISR %s, ELR %s, committed up to %d\n", what, names(s.Leader), s.LeaderEpoch,
+		names(s.ISR...), names(s.ELR...), endOf(x.committed))
+	if x.tier.Exists {
+		fmt.Fprintf(w, "    the store has [%d,%d)\n", x.tier.Start, x.tier.Evictable)
+	}
 	for _, m := range x.members {
-		fmt.Fprintln(w, "   ", x.describe(m), m.lastErr)
+		fmt.Fprintln(w, "   ", x.describe(m))
+		if m.lastErr != nil {
+			fmt.Fprintln(w, "      last error:", m.lastErr)
+		}
 	}
 }
 

@@ -11,10 +11,12 @@ import (
 // expect replays a line, and demands a kind of finding, or none.
 func expect(t *testing.T, name string, m mutant, line, kind string) {
 	t.Helper()
-	found, isPossible := replay(m, parseSequence(line), nil)
-	if found.kind != kind || !isPossible {
-		t.Errorf("%s: -line '%s'\nfinding %q, want %q (every event could happen: %t): %s",
-			name, line, found.kind, kind, isPossible, found.text)
+	found, impossible := replay(m, parseSequence(line), nil)
+	if found.kind != kind {
+		t.Errorf("%s: -line '%s'\nfinding %q, want %q: %s", name, line, found.kind, kind, found.text)
+	}
+	if len(impossible) > 0 {
+		t.Errorf("%s: in '%s', these events cannot happen: %s", name, line, impossible)
 	}
 }
 

@@ -12,7 +12,9 @@ package partition_test
 
 import (
 	"flag"
+	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
@@ -51,13 +53,26 @@ func (s *search) failWithFindings(t *testing.T) {
 	}
 }
 
+func replayLine(t *testing.T, line sequence) {
+	for _, e := range line {
+		if e.kind == nil {
+			t.Fatalf("%q is no event. Events look like kill:A, send:pp+ or trim:2, and have these names: %v", e.text,
+				slices.Sorted(maps.Keys(eventKinds)))
+		}
+	}
+	found, impossible := replay(mutantNamed(t, *mutantFlag), line, os.Stdout)
+	if len(impossible) > 0 {
+		t.Errorf("these events cannot happen at their place, and were skipped: %s", impossible)
+	}
+	if found.kind != "" {
+		t.Errorf("%s: %s", found.kind, found.text)
+	}
+}
+
 func TestSearch(t *testing.T) {
 	sizetest.SkipSweep(t)
 	if *lineFlag != "" {
-		found, isPossible := replay(mutantNamed(t, *mutantFlag), parseSequence(*lineFlag), os.Stdout)
-		if found.kind != "" || !isPossible {
-			t.Fatalf("%s: %s (every event could happen: %t)", found.kind, found.text, isPossible)
-		}
+		replayLine(t, parseSequence(*lineFlag))
 		return
 	}
 	events := *alphabetFlag
