@@ -24,7 +24,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version-file: .github/go-version
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.stage == 'lint' || matrix.stage == 'rigs'
       - run: .ci/run ${{ matrix.stage }}

@@ -6,11 +6,17 @@ on:
     tags: ['v[0-9]+.[0-9]+.[0-9]+']
 
 permissions:
-  contents: write
-  packages: write
+  contents: read
 
 jobs:
+  vulnerabilities:
+    uses: ./.github/workflows/vulnerabilities.yml
+
   publish:
+    needs: vulnerabilities
+    permissions:
+      contents: write
+      packages: write
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -19,7 +25,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version-file: .github/go-version
           cache: false # A release takes nothing from the runs of other workflows.
       - uses: docker/setup-qemu-action@v3 # The compat image installs Debian's packages for arm64 too.
       - uses: docker/setup-buildx-action@v3
