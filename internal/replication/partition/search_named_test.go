@@ -50,6 +50,7 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"the store's records end inside its batch":   "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
 		"its own records are evicted later":          "send:p fetch:B restart:B force:B start:A+ evict:1",
 		"the store's records are deleted":            "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
+		"a forced leader ends inside a batch":        "send:qq+ trim:1+ wipe:B copy:B force:B",
 		"a follower is empty after given-up records": "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
 	} {
 		expect(t, name, mutant{}, line, "")

@@ -64,6 +64,7 @@ type stored struct {
 	data    []byte
 	records []storedRecord
 	commits bool // A marker commits its transaction.
+	isPart  bool // The rest of the batch is lost, so its retry must not count as a duplicate.
 }
 
 type storedRecord struct {
@@ -83,6 +84,7 @@ func (s *stored) within(from, to kafka.Offset) *stored {
 		return s
 	}
 	part := *s
+	part.isPart = true
 	part.BaseOffset, part.LastOffsetDelta = from, int32(to-from-1)
 	part.BaseSequence += kafka.Sequence(from - s.BaseOffset)
 	part.records = slices.DeleteFunc(s.from(from), func(r storedRecord) bool { return r.offset >= to })
@@ -108,6 +110,14 @@ func below(batches []*stored, end kafka.Offset) []*stored {
 	return batches[:n:n]
 }
 
+// clipped returns the batches without their offsets from `end` on. A log that has begun anew can end inside a batch.
+func clipped(batches []*stored, end kafka.Offset) (parts []*stored) {
+	for _, s := range below(batches, end) {
+		parts = append(parts, s.within(0, end))
+	}
+	return parts
+}
+
 // shared returns the batches with which both lists begin.
 func shared(a, b []*stored) []*stored {
 	n := 0
@@ -119,7 +129,7 @@ func shared(a, b []*stored) []*stored {
 
 func find(batches []*stored, name string) *stored {
 	for _, s := range batches {
-		if len(s.records) > 0 && s.records[0].name == name {
+		if len(s.records) > 0 && s.records[0].name == name && !s.isPart {
 			return s
 		}
 	}
@@ -189,7 +199,7 @@ func (x *execution) historyOf(m *member) []*stored {
 			continue
 		}
 		if batches := below(h.batches, end); len(last) == 0 || batches[len(batches)-1].LeaderEpoch == last[0].LeaderEpoch {
-			return batches
+			return clipped(batches, end)
 		}
 	}
 	if end > 0 {
@@ -213,10 +223,7 @@ func (x *execution) continueStore(batches []*stored) []*stored {
 	if len(split) > 0 {
 		x.splitAt = start
 	}
-	var joined []*stored
-	for _, s := range x.evicted {
-		joined = append(joined, s.within(0, start))
-	}
+	joined := clipped(x.evicted, start)
 	for _, s := range batches {
 		if s.End() > start {
 			joined = append(joined, s.within(start, math.MaxInt64))
