@@ -170,7 +170,8 @@ func (f *Facts) decideRecords(r *Response) Step {
 			step.SupersedeEnd, step.Reaped = inherited.SupersedeEnd, inherited.Reaped
 		}
 	}
-	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || f.LacksDates || len(r.Producers) > 0
+	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || len(r.Producers) > 0 ||
+		f.LacksDates || f.PostponesRoll
 	return step // Case 18.
 }
 
@@ -243,6 +244,7 @@ type Facts struct {
 	HasRewound              bool          // The replica has taken a Rewind for this response.
 	IsPageCached            bool          // The topic is in page-cache mode, where the leader counts fetches as progress.
 	LacksDates              bool          // The append times of the response's records are not stored yet, and have to be.
+	PostponesRoll           bool          // The response's records begin a segment, and the log has to store its producers first.
 
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch

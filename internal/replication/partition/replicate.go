@@ -68,7 +68,7 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 	}
 	p.mu.Unlock()
 	p.planted.bendFacts(&f, r)
-	f.LacksDates = p.lacksDates(r)
+	f.LacksDates, f.PostponesRoll = p.lacksDates(r), p.postponesRoll(r)
 	return p.planted.bendStep(follower.Decide(&f, &r.Response))
 }
 
@@ -236,6 +236,11 @@ func (p *Partition) appendResponse(step follower.Step, r *Replicated, a *after) 
 	if err := p.followStart(step.To); err != nil {
 		return err
 	}
+	if p.postponesRoll(r) {
+		if err := p.log.AllowRoll(); err != nil {
+			return err
+		}
+	}
 	if p.lacksDates(r) {
 		if err := p.log.Ages().Store(r.Dates); err != nil {
 			return err
@@ -281,6 +286,12 @@ func (p *Partition) lacksDates(r *Replicated) bool {
 	}
 	h, err := record.ParseHeader(r.Records)
 	return err == nil && p.log.Ages().MustStore(r.Dates, h.MaxTimestamp, p.outward.appendTime(p.clock.Now()))
+}
+
+// postponesRoll reports whether the records begin a segment of the leader, and this log would add them to a segment of deleted records.
+// Those would then stay on disk as long as the new ones.
+func (p *Partition) postponesRoll(r *Replicated) bool {
+	return len(r.Records) > 0 && r.Dates.IsKnown() && r.Dates.Base == r.From && p.log.PostponesRoll()
 }
 
 // receivedKeep is how many headers are kept room for between two answers: there may be many partitions.

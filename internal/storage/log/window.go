@@ -87,7 +87,7 @@ func (l *Log) syncWindowFor(start kafka.Offset) error {
 // AllowRoll lets a log roll whose records are all deleted. Until then, it continues its active segment. Trims do not do this
 // themselves, because they are much more frequent than rolls. AllowRoll waits for the disk only if it has something to store.
 func (l *Log) AllowRoll() error {
-	if !l.postponesRoll() {
+	if !l.PostponesRoll() {
 		return nil
 	}
 	l.takeTurn()
@@ -101,7 +101,7 @@ func (l *Log) AllowRoll() error {
 // allowRoll is AllowRoll for a caller that has the turn.
 func (l *Log) allowRoll() error {
 	end := l.End()
-	if !l.postponesRoll() {
+	if !l.PostponesRoll() {
 		return nil
 	}
 	if err := l.unlessHarmless(l.syncWindowAt(end)); err != nil {
@@ -113,8 +113,8 @@ func (l *Log) allowRoll() error {
 	return nil
 }
 
-// postponesRoll reports whether a roll has to wait for AllowRoll, or for the next record.
-func (l *Log) postponesRoll() bool {
+// PostponesRoll reports whether a roll has to wait for AllowRoll, or for the next record.
+func (l *Log) PostponesRoll() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	end := l.mu.end
