@@ -140,7 +140,7 @@ func (l *Log) place(data []byte, headers []record.Header, now kafka.Timestamp, f
 	// A segment that is larger than it should be is better than an append that
 	// fails for want of a file descriptor, takes the last one, or waits for the disk.
 	fits := s.position.size+size <= logfile.SegmentBytesMax && headers[len(headers)-1].End()-1-s.base <= math.MaxInt32
-	if fits && (!l.files.mayRoll() || l.PostponesRoll()) {
+	if fits && (!l.files.mayRoll() || !l.announceRoll()) {
 		return s, nil
 	}
 	if err := l.roll(); err != nil {
@@ -376,7 +376,7 @@ func (l *Log) Roll() error {
 	l.mu.Lock()
 	empty := l.activeLocked().size == 0
 	l.mu.Unlock()
-	if empty || l.PostponesRoll() {
+	if empty || !l.announceRoll() {
 		return nil
 	}
 	return l.roll()

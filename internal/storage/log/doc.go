@@ -137,6 +137,7 @@
 //	together.go    the checkpoint of many logs under one sync
 //	shed.go       the memory of the producer table, and forgetting producers for it
 //	window.go      producer tables on disk
+//	deleted_producers.go  making those durable before their batches are deleted
 //	checksums.go   the original checksums of compacted batches, for comparing retries
 //	producers.go   making the producer table anew from headers
 //	transactions.go  the last stable offset, and the aborted transactions of what was read

@@ -220,8 +220,9 @@ type Log struct {
 		inherited inheritance     // see Inherit
 		// inheritedChecksums are those of InheritChecksums, until their batches are appended.
 		inheritedChecksums *producer.Table
-		// nextStart is the last offset to which the log start was about to be raised, and rollsAt the last end for AllowRoll.
-		nextStart, rollsAt kafka.Offset
+		// A trim announces the new log start in nextStart, and a roll the new segment in nextBase, so that each sees the other.
+		nextStart, nextBase kafka.Offset
+		rollsAt             kafka.Offset // rollsAt is the log end at the last AllowRoll.
 		// sinceWindow counts the bytes appended since the table was last encoded.
 		sinceWindow int64
 		recent      recentBatches

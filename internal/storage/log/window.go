@@ -1,7 +1,6 @@
 package log
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -66,123 +65,6 @@ func (l *Log) writeWindows(windows []encodedWindow) error {
 		l.disk.windows = insertOffset(l.disk.windows, w.end)
 	}
 	return nil
-}
-
-// Recovery drops a segment as soon as the next one begins at or below the log start, and would then forget its producers. So the
-// window at a segment's base is made durable before the log start reaches that segment, and before a segment begins at the
-// log start. A full disk is no error in either case, because it must not prevent a deletion.
-
-// syncWindowFor is called before the log start is raised to `start`. The caller has the turn.
-func (l *Log) syncWindowFor(start kafka.Offset) error {
-	l.mu.Lock()
-	l.mu.nextStart = start
-	base, oldStart := floorSegment(l.mu.segments, start).base, l.mu.start
-	l.mu.Unlock()
-	if base <= oldStart {
-		return nil
-	}
-	return l.unlessHarmless(l.syncWindowAt(base))
-}
-
-// AllowRoll lets a log roll whose records are all deleted. Until then, it continues its active segment. Trims do not do this
-// themselves, because they are much more frequent than rolls. AllowRoll waits for the disk only if it has something to store.
-func (l *Log) AllowRoll() error {
-	if !l.PostponesRoll() {
-		return nil
-	}
-	l.takeTurn()
-	defer l.endTurn()
-	if err := l.usable(); err != nil {
-		return err
-	}
-	return l.allowRoll()
-}
-
-// allowRoll is AllowRoll for a caller that has the turn.
-func (l *Log) allowRoll() error {
-	end := l.End()
-	if !l.PostponesRoll() {
-		return nil
-	}
-	if err := l.unlessHarmless(l.syncWindowAt(end)); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.rollsAt = end
-	return nil
-}
-
-// PostponesRoll reports whether a roll has to wait for AllowRoll, or for the next record.
-func (l *Log) PostponesRoll() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	end := l.mu.end
-	return (l.mu.start == end || l.mu.nextStart == end) && l.mu.rollsAt != end && l.activeLocked().base < end &&
-		l.StoresChecksums() && l.mu.table.HasBatchBelow(end)
-}
-
-func (l *Log) unlessHarmless(err error) error {
-	if err != nil && !harmless(err) {
-		return l.broken(err)
-	}
-	return nil
-}
-
-// storeDeletedBatches makes the remembered batches below the log start durable, in a window without open transactions. It returns
-// that window's offset, or NoOffset if there is nothing to store. The caller has the turn.
-func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
-	l.mu.Lock()
-	at := l.mu.table.BatchBase(l.mu.start) // A replay must still get a batch that a trim has split.
-	if !l.StoresChecksums() || !l.mu.table.HasBatchBelow(at) {
-		l.mu.Unlock()
-		return kafka.NoOffset, nil
-	}
-	deleted := l.producersToEncodeLocked().Below(at)
-	l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end == at })
-	l.mu.Unlock()
-	return at, l.replaceWindow(at, deleted)
-}
-
-// syncWindowAt makes the window durable at a batch boundary that the log start is about to reach or pass. Its batches need not be
-// synced, because they are deleted.
-func (l *Log) syncWindowAt(at kafka.Offset) error {
-	l.mu.Lock()
-	isNeeded := l.StoresChecksums() && l.mu.table.HasBatchBelow(at)
-	if isNeeded && at == l.mu.end && at != l.activeLocked().base {
-		l.encodeWindowLocked(false)
-	}
-	isAt := func(w encodedWindow) bool { return w.end == at }
-	pending := slices.DeleteFunc(slices.Clone(l.mu.windows), func(w encodedWindow) bool { return !isAt(w) })
-	l.mu.Unlock()
-	if !isNeeded {
-		return nil
-	}
-	if len(pending) == 0 {
-		if _, err := l.readWindow(at); err != nil { // It was dropped from memory, or a crash has lost it.
-			l.mu.Lock()
-			pending = []encodedWindow{{end: at, window: l.producersToEncodeLocked().Below(at).EncodeWindow()}}
-			l.mu.Unlock()
-		}
-	}
-	if err := l.writeWindows(pending); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	l.mu.windows = slices.DeleteFunc(l.mu.windows, isAt)
-	l.mu.Unlock()
-	if err := syncFile(l.fsys, logfile.Path(l.dir, at, logfile.SuffixWindow)); err != nil {
-		return err
-	}
-	return l.fsys.SyncDir(l.dir)
-}
-
-func syncFile(fsys vfs.FS, name string) error {
-	f, err := fsys.OpenFile(name, vfs.Write)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.SyncData(), f.Close())
 }
 
 // writePlain replaces a file without making it durable.

@@ -122,3 +122,31 @@ func TestRestart_AFullDiskLeavesAnEmptyLogOnline(t *testing.T) {
 	heal()
 	must(t, l.Restart(1))
 }
+
+// beforeOpen calls a function before it opens one file.
+type beforeOpen struct {
+	vfs.FS
+	name string
+	do   func()
+}
+
+func (b *beforeOpen) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	if name == b.name {
+		b.do()
+	}
+	return b.FS.OpenFile(name, flag)
+}
+
+// A trim does not wait for the writer, so it can reach the log end while the writer creates the next segment.
+func TestSetStart_KeepsTheProducersDuringARoll(t *testing.T) {
+	disk := newMem(1)
+	o, hook := testOptions(disk), &beforeOpen{FS: disk, name: segmentFile(1, logfile.SuffixLog)}
+	o.FS, o.MayStoreChecksums = hook, func() bool { return true }
+	l := mustCreate(t, o)
+	appendData(t, l, batchOf(0, 0, 1, 10, 1, &record.Producer{ID: deletedProducer}))
+	hook.do = sync.OnceFunc(func() { must(t, l.SetStart(1)) })
+	must(t, errors.Join(l.Sync(), l.Roll()))
+	appendBatch(t, l, 1, 10, 1)
+	must(t, l.Sync())
+	wantProducerAfterPowerCuts(t, disk)
+}
