@@ -99,13 +99,13 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 			led && (p.Leader == kafka.NoBroker || p.Leader == self) {
 			continue
 		}
-		replica, _ := n.broker.ByID(t.ID, p.Index)
-		if replica != nil && divergence(replica) != nil {
-			u.diverged = append(u.diverged, fmt.Sprintf("%s-%d", t.Name, p.Index))
+		name := kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
+		if replica, _ := n.broker.ByID(t.ID, p.Index); replica != nil && divergence(replica) != nil {
+			u.diverged = append(u.diverged, name.String())
 			continue
 		}
 		if u.replicas == 0 {
-			u.first, u.leader, u.closed = fmt.Sprintf("%s-%d", t.Name, p.Index), p.Leader, closed
+			u.first, u.leader, u.closed = name.String(), p.Leader, closed
 		}
 		u.replicas++
 	}

@@ -13,7 +13,7 @@ const maxDivergedListed = 100
 // lacks or cannot compare. Such a replica is out of sync, but waiting does not bring it back.
 type DivergedReplicas struct {
 	Count int `json:"count"`
-	// Listed names the replicas as topic-partition. It has fewer than Count entries if there are many.
+	// Listed names the replicas as topic-partition. It has at most 100 entries.
 	Listed []string `json:"listed"`
 }
 
@@ -29,6 +29,3 @@ func (d *DivergedReplicas) Add(tp kafka.TopicPartition) {
 func (d DivergedReplicas) Lists(tp kafka.TopicPartition) bool {
 	return len(d.Listed) > 0 && slices.Contains(d.Listed, tp.String())
 }
-
-// IsComplete reports whether there are diverged replicas, and all of them are listed.
-func (d DivergedReplicas) IsComplete() bool { return d.Count > 0 && d.Count == len(d.Listed) }

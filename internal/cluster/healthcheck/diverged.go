@@ -22,8 +22,8 @@ func (c *Cluster) DivergedReplicas(p Partition) (ids []kafka.BrokerID) {
 // to have diverged, so that no advice may say to wait for it. If the broker reports diverged replicas without listing
 // them all, as an older version does, that holds for each of its replicas.
 func (b Broker) mayHaveDiverged(tp kafka.TopicPartition) bool {
-	if b.Diverged.IsComplete() {
-		return b.Diverged.Lists(tp)
+	if d := b.Diverged; d.Count > 0 && d.Count == len(d.Listed) {
+		return d.Lists(tp)
 	}
 	return b.Has(finding.Diverged)
 }

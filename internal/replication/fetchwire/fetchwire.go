@@ -35,8 +35,10 @@ func Compaction(p *wire.FetchResponseTopicPartition) compaction.PeerState {
 		Reaped: kafka.Offset(c.Reaped), ReapCount: c.Reapings, CleanTarget: kafka.Offset(c.Wanted)}
 }
 
-// Encode returns a leader's response to a follower, with the bytes of x.Range in `records`. Package api writes the same
-// fields straight into its reply, so that it need not copy records, and a test there compares the two.
+// Encode returns a leader's response to a follower. `records` has the bytes of x.Range.
+//
+// A broker does not call Encode: package api writes these fields straight into its reply, to avoid a copy of the records.
+// A test in package api checks that both give the same response.
 func Encode(x *partition.FollowerResult, records []byte) wire.FetchResponseTopicPartition {
 	p := wire.NewFetchResponseTopicPartition()
 	p.ErrorCode, p.HighWatermark, p.RecordBatches = int16(x.Code), -1, records

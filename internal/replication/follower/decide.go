@@ -100,8 +100,8 @@ func (f *Facts) isUncomparable(r *Response) bool {
 		f.Start < kept && kept <= r.LogStart
 }
 
-// hasOnlyCommitted reports whether the high watermark proves all records below the leader's log start, although the epochs do
-// not. The follower's producer state is then right, whereas an earlier release may have left the leader with a wrong one.
+// hasOnlyCommitted reports whether the follower's high watermark shows that its records below the leader's log start are committed.
+// The follower then keeps its own producer state. That state is right, and an earlier release may have left a wrong one at the leader.
 func (f *Facts) hasOnlyCommitted(r *Response) bool {
 	return f.HighWatermark == r.LogStart && r.Diverging == nil && !r.Blind.Exists() && !f.predatesRecovery()
 }
@@ -131,9 +131,10 @@ func (f *Facts) decideDivergence(r *Response) Step {
 	return Step{Action: Truncate, To: to} // Case 14.
 }
 
-// committedEnd returns the offset below which the log's records are known to be committed. A crash can move the high watermark
-// back, but compaction relies only on committed records, so its ledger is evidence too. A SupersedeEnd that is not above Reaped
-// proves nothing, because a replica that has lost its ledger sets both to its log end.
+// committedEnd returns the offset below which the log's records are known to be committed.
+//
+// The high watermark is one proof, but a crash can move it back. The compaction ledger is a second proof, because only committed
+// records are compacted. SupersedeEnd counts only above Reaped: a replica that has lost its ledger sets both to its log end.
 func (f *Facts) committedEnd() kafka.Offset {
 	compacted := f.Cleaned
 	if f.SupersedeEnd > f.Reaped {
@@ -170,8 +171,7 @@ func (f *Facts) decideRecords(r *Response) Step {
 			step.SupersedeEnd, step.Reaped = inherited.SupersedeEnd, inherited.Reaped
 		}
 	}
-	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || len(r.Producers) > 0 ||
-		f.LacksDates || f.PostponesRoll
+	step.storesFirst = step.To > f.Start || step.SupersedeEnd > 0 || step.Reaped > 0 || len(r.Producers) > 0 || f.MustStoreFirst
 	return step // Case 18.
 }
 
@@ -243,8 +243,7 @@ type Facts struct {
 	HasMatched              bool          // The replica has taken an Append or a Restart in this leader epoch.
 	HasRewound              bool          // The replica has taken a Rewind for this response.
 	IsPageCached            bool          // The topic is in page-cache mode, where the leader counts fetches as progress.
-	LacksDates              bool          // The append times of the response's records are not stored yet, and have to be.
-	PostponesRoll           bool          // The response's records begin a segment, and the log has to store its producers first.
+	MustStoreFirst          bool          // Append times or producer state have to be stored before the response's records.
 
 	Log                           Epochs
 	LastEpoch                     kafka.LeaderEpoch

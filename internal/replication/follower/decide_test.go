@@ -162,8 +162,7 @@ func TestDecide_EveryCase(t *testing.T) {
 		{"a deleted value", func(x *exchange) { x.reaped(8) }, follower.Recopy, 0, true},
 		{"a deleted value after a match", func(x *exchange) { x.reaped(8); x.f.HasMatched = true }, follower.Append, 0, false},
 		{"a higher log start", func(x *exchange) { x.r.LogStart = 3 }, follower.Append, 3, true},
-		{"old dates", func(x *exchange) { x.f.LacksDates = true }, follower.Append, 0, true},
-		{"a new segment at the log start", func(x *exchange) { x.f.PostponesRoll = true }, follower.Append, 0, true},
+		{"old dates, or a new segment at the log start", func(x *exchange) { x.f.MustStoreFirst = true }, follower.Append, 0, true},
 		{"checksums", func(x *exchange) { x.r.Producers = []byte{1} }, follower.Append, 0, true},
 		{"records", func(x *exchange) { x.r.Records, x.r.LogStart = header(8, 9, false), 2 }, follower.Append, 2, false},
 	} {

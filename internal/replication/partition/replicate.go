@@ -68,7 +68,7 @@ func (p *Partition) decide(r *Replicated, hasRewound bool) follower.Step {
 	}
 	p.mu.Unlock()
 	p.planted.bendFacts(&f, r)
-	f.LacksDates, f.PostponesRoll = p.lacksDates(r), p.postponesRoll(r)
+	f.MustStoreFirst = p.lacksDates(r) || p.postponesRoll(r)
 	return p.planted.bendStep(follower.Decide(&f, &r.Response))
 }
 

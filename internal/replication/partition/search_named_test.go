@@ -78,6 +78,7 @@ func TestSearch_EveryCrashPoint(t *testing.T) {
 		"send:t+ send:p kill:A commit+ send:q+ trim:2",
 		"send:p+ trim:1",
 		"send:p+ trim:1+ drop send:q+ send:q+ trim:2",
+		"send:p+ trim:1+ kill:A drop:B send:q+", // A has to store its producers, and then to roll where the leader did.
 	} {
 		for _, crash := range []string{" kill:A@", " power:A@"} {
 			for point, isLast := 0, false; !isLast && !t.Failed(); point++ {
