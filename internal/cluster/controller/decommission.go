@@ -189,24 +189,3 @@ func (c RegisterBroker) checkRetired(image *meta.Image) error {
 	return refuse(ErrDecommissioned, "broker %d was decommissioned with this data directory. To use it again, start it on "+
 		"an empty directory, or run `%s --cancel` first", c.ID, shell.Holdfast("cluster decommission", fmt.Sprint(c.ID)))
 }
-
-// offAfterUpgrade lists settings that disable a feature when an existing cluster is upgraded to the feature's
-// level. The operator of such a cluster has not asked for automatic reassignments, and may rely on immediate topic
-// deletion for legal reasons.
-var offAfterUpgrade = []struct {
-	level      meta.FeatureLevel
-	key, value string
-}{
-	{meta.LevelMoves, config.ReplaceAfterKey, "-1"},
-	{meta.LevelUndelete, config.DeletedKeptForKey, "0"},
-}
-
-// disableAfterUpgrade emits the offAfterUpgrade settings for an upgrade to level `to`, except for settings that the
-// operator has set in the configuration file.
-func (d *decision) disableAfterUpgrade(to meta.FeatureLevel) {
-	for _, s := range offAfterUpgrade {
-		if d.image.FeatureLevel() < s.level && s.level <= to && !d.in.Config.IsInFile(s.key) {
-			d.emit(&meta.Config{Resource: meta.ClusterResource(), Key: s.key, Value: &s.value})
-		}
-	}
-}

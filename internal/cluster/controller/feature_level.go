@@ -54,27 +54,12 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// levelAfterRegistration returns the cluster's feature level after registering a broker that supports levels up to
-// `newest`. It fails if `newest` is below the current level, because the level is never lowered.
-func levelAfterRegistration(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) (meta.FeatureLevel, error) {
-	newest = max(newest, meta.FeatureLevelMin)
+// checkKnowsLevel refuses a broker that supports levels only up to `newest`, if the cluster uses a higher one.
+func checkKnowsLevel(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) error {
 	if level := image.FeatureLevel(); newest < level {
-		return 0, refuse(kafka.ErrUnsupportedVersion, "broker %d runs an older version that knows feature levels up to %d, and the "+
+		return refuse(kafka.ErrUnsupportedVersion, "broker %d runs an older version that knows feature levels up to %d, and the "+
 			"cluster was upgraded to level %d: start broker %d with a newer version",
 			id, newest, level, id)
 	}
-	return levelExcluding(image, id, newest), nil
-}
-
-// levelExcluding returns the highest feature level that is at most `newest` and is supported by all registered
-// brokers except `but`. The result is never below the current level. Only FinalizeLevel raises the level beyond
-// meta.LevelReleased.
-func levelExcluding(image *meta.Image, but kafka.BrokerID, newest meta.FeatureLevel) meta.FeatureLevel {
-	newest = min(newest, meta.LevelReleased)
-	for _, b := range image.Brokers() {
-		if b.ID != but && !b.IsExpected() {
-			newest = min(newest, b.FeatureLevel())
-		}
-	}
-	return max(newest, image.FeatureLevel())
+	return nil
 }

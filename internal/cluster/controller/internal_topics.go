@@ -148,39 +148,3 @@ func (d *decision) checkReserved(name string, own bool) *Error {
 	}
 	return nil
 }
-
-// checkNameIsFree rejects an upgrade to `level` while a client's topic has a name that this level reserves for an
-// internal topic.
-func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
-	for _, r := range reservations {
-		t := cmp.Or(d.image.TopicByName(r.topic), d.image.TopicLike(r.topic))
-		if t != nil && level >= r.from && d.image.FeatureLevel() < r.from {
-			return refuse(kafka.ErrInvalidUpdateVersion, "feature level %d cannot be used yet: %ss need the name of the topic %s, "+
-				"which a client has created. Copy what you need of it, and delete it with `%s`", level, r.noun, t.Name,
-				shell.Holdfast("topic delete", t.Name))
-		}
-	}
-	return nil
-}
-
-// offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its
-// reassignment, regardless of the settings.
-func offsetsReplicaCount(image *meta.Image) (most int) {
-	if t := image.TopicByName(offsetsTopic); t != nil {
-		for _, p := range t.Partitions {
-			most = max(most, len(p.Replicas)-len(p.Removing))
-		}
-	}
-	return most
-}
-
-// internalFactor returns the replication factor that an internal topic should have with `live` live brokers.
-func (d *decision) internalFactor(topic string, live int) int {
-	switch topic {
-	case kafka.TransactionsTopic:
-		return min(d.settings().TransactionsFactor(live), live)
-	case kafka.SchemasTopic:
-		return min(d.schemasFactor(live), live)
-	}
-	return min(d.settings().OffsetsFactor(live), live)
-}

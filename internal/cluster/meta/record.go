@@ -25,11 +25,15 @@ type FeatureLevel uint16
 // FeatureName is what clients call the feature that has these levels.
 const FeatureName = "holdfast.version"
 
-// The levels that this program knows.
+// The levels that this program knows. It reads the metadata of all of them.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelEmptyTopics
+	FeatureLevelMax FeatureLevel = LevelRelease080
 )
+
+// MinServingLevel is the level of the previous release. Below it, a broker does not register or serve, and the controller
+// only migrates. So only the code that replays, compares, recovers or migrates old metadata may ask for a level up to this one.
+const MinServingLevel = LevelEmptyTopics
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
 // reassignments, forced recoveries and the removal of brokers.
@@ -145,10 +149,8 @@ const LevelFailover FeatureLevel = 33
 // read these records, and would drop other entries from the ledger.
 const LevelEmptyTopics FeatureLevel = 34
 
-// LevelReleased is the one that every released program knows. Levels up to it come into force
-// as soon as every registered broker knows them, later ones when an operator finalises them:
-// until then the program before can take over again.
-const LevelReleased = LevelRoles
+// LevelRelease080 is the level of release 0.8.0. A cluster that has finalised it cannot go back to 0.7.0.
+const LevelRelease080 FeatureLevel = 35
 
 // Cluster is the first fact of a cluster.
 type Cluster struct {
