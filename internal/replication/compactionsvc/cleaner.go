@@ -35,8 +35,6 @@ type Options struct {
 	Log      *slog.Logger
 	Disk     Disk
 	Settings func() config.Cleaner
-	// Allowed reports whether the feature level allows compaction. Once it is true, it stays so.
-	Allowed func() bool
 	// Confirmer returns the source of the cluster time and of the controller's confirmation, which a round needs
 	// before it removes records.
 	Confirmer func() Confirmer
@@ -135,18 +133,12 @@ func (e *entry) Changed(partition.Change) {
 // Waits implements partition.Subscriber.
 func (e *entry) Waits() bool { return false }
 
-// ErrNotAllowed reports that compaction is disabled until the cluster's upgrade is finalised.
-var ErrNotAllowed = errors.New("the upgrade of the cluster is not finalised; see `holdfast cluster upgrade`")
-
 // ErrPaused reports that the broker's settings disable compaction.
 var ErrPaused = errors.New("compaction is paused; it needs log.cleaner.enable=true and log.cleaner.threads above 0")
 
 // stopped returns the reason why compaction is disabled on this broker, or nil if it is enabled.
 func (c *Cleaner) stopped() error {
-	switch {
-	case !c.o.Allowed():
-		return ErrNotAllowed
-	case c.o.Settings().Threads == 0:
+	if c.o.Settings().Threads == 0 {
 		return ErrPaused
 	}
 	return nil

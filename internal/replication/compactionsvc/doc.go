@@ -20,7 +20,7 @@
 //
 // # Invariants
 //
-//  1. No segment is replaced without verification, or before the feature level allows compaction.
+//  1. No segment is replaced without verification.
 //  2. A failed round leaves the log intact and is retried after a backoff.
 //  3. A round holds no partition lock. It holds the log's turn lock only to sync and to swap segments.
 //  4. An unchanged partition costs nothing until the time at which its plan asks for another check.

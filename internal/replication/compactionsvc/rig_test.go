@@ -95,8 +95,7 @@ func newReplica(t testing.TB, seed uint64, settings ...string) *replica {
 func (r *replica) options() log.Options {
 	c := log.DefaultConfig()
 	c.SegmentBytes, c.IndexIntervalBytes, c.RetentionMs = r.topic.SegmentBytes, 200, r.topic.RetentionMs
-	return log.Options{FS: r.disk, Clock: clock.Real{}, Dir: dir, Key: journal.Key{TopicID: kafka.TopicID{1}}, Topic: "t", Config: c,
-		MayReplace: func() bool { return true }}
+	return log.Options{FS: r.disk, Clock: clock.Real{}, Dir: dir, Key: journal.Key{TopicID: kafka.TopicID{1}}, Topic: "t", Config: c}
 }
 
 // reopen opens the log again on `disk`, which is the disk's state after a crash.

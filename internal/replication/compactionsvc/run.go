@@ -25,11 +25,6 @@ func (c *Cleaner) Run(ctx context.Context) {
 	var rounds sync.WaitGroup
 	for wait := c.o.Settings().Backoff; clock.Wait(ctx, c.o.Env.Clock, wait, c.kick); {
 		wait = c.o.Settings().Backoff
-		stopped := c.stopped()
-		if errors.Is(stopped, ErrNotAllowed) {
-			c.forgetClosed()
-			continue
-		}
 		if _, err := c.o.Confirmer().Now(); err != nil {
 			wait = min(wait, clockPollInterval)
 			continue
@@ -43,23 +38,13 @@ func (c *Cleaner) Run(ctx context.Context) {
 		if c.rollWaiting() {
 			wait = min(wait, requestPollInterval)
 		}
-		if stopped == nil {
+		if c.stopped() == nil {
 			for _, e := range c.takeDue() {
 				rounds.Go(func() { c.clean(ctx, e) })
 			}
 		}
 	}
 	rounds.Wait()
-}
-
-// forgetClosed unregisters closed replicas. It is the cleaner's only work while the feature level does not allow
-// compaction.
-func (c *Cleaner) forgetClosed() {
-	for _, e := range c.takeChanged() {
-		if e.changed.Store(false); !c.forget(e) {
-			e.Changed(0)
-		}
-	}
 }
 
 // clean runs one compaction round for the replica and logs the outcome. It runs in its own goroutine.

@@ -44,7 +44,7 @@ func watched(t *testing.T, partitions, threads int, clock *stoppedClock) (c *com
 	must(t, err)
 	topic, err := config.ResolveTopic(nil, map[string]string{"cleanup.policy": "compact"})
 	must(t, err)
-	c = compactionsvc.New(compactionsvc.Options{Env: ground, Log: quiet, Disk: d, Allowed: func() bool { return true },
+	c = compactionsvc.New(compactionsvc.Options{Env: ground, Log: quiet, Disk: d,
 		Settings:  func() config.Cleaner { return config.Cleaner{Threads: threads, Backoff: 15 * time.Second} },
 		Confirmer: func() compactionsvc.Confirmer { return clock }})
 	for i := range partitions {

@@ -17,7 +17,6 @@ import (
 func (n *node) clean(keep ...kafka.Offset) {
 	c, l := n.c, n.Log()
 	c.t.Helper()
-	n.dir.AllowReplacing()
 	c.must(l.Roll())
 	_, err := l.Checkpoint()
 	c.must(err)

@@ -1,9 +1,7 @@
 package partition_test
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"testing"
 	"time"
 
@@ -198,7 +196,7 @@ func TestRepeated_TheFirstCopyWasCompacted(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID{1}}
-	l, err := log.Create(log.Options{FS: ground.FS, Clock: ground.Clock, Dir: "/c/t-0", Topic: "t", MayReplace: func() bool { return true },
+	l, err := log.Create(log.Options{FS: ground.FS, Clock: ground.Clock, Dir: "/c/t-0", Topic: "t",
 		Key: journal.Key{TopicID: id.TopicID, Generation: 1}, Config: log.DefaultConfig()})
 	if err != nil {
 		t.Fatal(err)
@@ -264,7 +262,6 @@ func TestRepeated_TheFirstCopyIsDamaged(t *testing.T) {
 // emptyFirstBatch compacts the log so that only the header of its first batch is left.
 func (n *node) emptyFirstBatch() {
 	c, l := n.c, n.Log()
-	n.dir.AllowReplacing()
 	c.must(l.Roll())
 	cleaning, err := l.BeginCleaning()
 	c.must(err)
@@ -279,13 +276,6 @@ func (n *node) emptyFirstBatch() {
 	c.must(err)
 	c.must(r.Add(record.AppendEmptied(nil, h)))
 	c.must(cleaning.Replace(r, l.End(), 0))
-}
-
-// restartAtChecksumLevel cuts the power, and starts the node in a cluster whose feature level allows checksums.
-func (n *node) restartAtChecksumLevel() {
-	n.powerCut()
-	n.start()
-	n.dir.AllowChecksums()
 }
 
 // The records of a batch are removed. Its retry must be acknowledged after a power cut, by the leader and by a replica that has
@@ -313,7 +303,6 @@ func TestRepeated_TheChecksumOutlivesTheRecords(t *testing.T) {
 				c := newCluster(t, "AB", 1)
 				c.settings.LogAppendTime = logAppendTime
 				a, b := c.nodes[0], c.nodes[1]
-				a.dir.AllowChecksums()
 				c.elect(a, a)
 				a.send(sent{value: "x"})
 				others := record.NewBuilder(record.Options{})
@@ -327,9 +316,10 @@ func TestRepeated_TheChecksumOutlivesTheRecords(t *testing.T) {
 				c.clock.Advance(time.Second)
 				for _, leader := range c.nodes {
 					if leader == b {
-						c.catchUp(b) // b has not yet heard of the feature level.
+						c.catchUp(b)
 					}
-					leader.restartAtChecksumLevel()
+					leader.powerCut()
+					leader.start()
 					c.elect(leader, leader)
 					leader.send(sent{value: "z"}).want(kafka.ErrUnknownProducerID)
 					if retry := leader.send(sent{value: "x"}); retry.Code != kafka.ErrNone || retry.Receipt.Base != 0 {
@@ -353,31 +343,10 @@ func TestRepeated_TheFirstCopyWasDeclaredLostAndDeleted(t *testing.T) {
 	a.send(sent{value: "x"}).want(kafka.ErrUnknownProducerID)
 }
 
-// Until the feature level is finalised, the previous release must be able to read all producer state.
-func TestRepeated_NoChecksumIsStoredBelowItsLevel(t *testing.T) {
-	c := newCluster(t, "AB", 1)
-	a, b := c.nodes[0], c.nodes[1]
-	c.elect(a, a)
-	a.send(sent{value: "x"})
-	a.flush()
-	a.emptyFirstBatch()
-	if answer := b.ask().answer; len(answer.Records) == 0 || answer.Producers != nil {
-		t.Errorf("a follower gets %d bytes of records and %d of producer state", len(answer.Records), len(answer.Producers))
-	}
-	window, err := vfs.ReadFile(a.ground.FS, "/data/t-0/00000000000000000001.window", 1<<10)
-	if c.must(err); window[1] != 1 {
-		t.Errorf("the window has version %d", window[1])
-	}
-	if _, err := a.ground.FS.Stat("/data/t-0/holdfast.checksums"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the file of checksums: %v", err)
-	}
-}
-
 // A replica that begins at the log start copies neither the gap nor the list of what was declared lost.
 func TestRepeated_ALaterReplicaGetsNoChecksumOfALostBatch(t *testing.T) {
 	c := newCluster(t, "AB", 1)
 	a, b := c.nodes[0], c.nodes[1]
-	a.dir.AllowChecksums()
 	c.elect(a, a)
 	a.send(sent{value: "x"})
 	a.flush()
@@ -392,7 +361,6 @@ func TestRepeated_ALaterReplicaGetsNoChecksumOfALostBatch(t *testing.T) {
 func TestRepeated_TheWindowOfTheFirstSegmentIsKept(t *testing.T) {
 	c := newCluster(t, "A", 1)
 	a := c.nodes[0]
-	a.dir.AllowChecksums()
 	c.elect(a, a)
 	a.send(sent{value: "x"})
 	for i := range 7 {

@@ -137,10 +137,7 @@ func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result
 func (p *Partition) restartAnswerLocked(r FollowerRead, result FollowerResult) FollowerResult {
 	result.Code, result.Offsets, result.More = kafka.ErrOffsetOutOfRange, p.offsetsLocked(), true
 	start := result.Offsets.LocalStart
-	// Without checksums, the follower would refuse every retry of a deleted batch.
-	if result.Offsets.LogStart < start || p.log.StoresChecksums() {
-		result.Producers = p.log.ProducersBelow(start)
-	}
+	result.Producers = p.log.ProducersBelow(start)
 	if result.Producers != nil && r.MaxBytes <= 0 && !r.MinOne { // The response is full, and the follower asks again.
 		result.Code, result.Producers = kafka.ErrOffsetNotAvailable, nil
 	} else if r.TakesEpochs {

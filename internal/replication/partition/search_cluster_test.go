@@ -123,8 +123,6 @@ func (x *execution) open(m *member, isBlind bool) {
 	d, err := datadir.Open(datadir.Options{Env: m.ground.Env, Dir: "/data", NodeID: m.id, JournalBytes: 1, Stepped: true,
 		Log: slog.New(slog.DiscardHandler)})
 	x.must(err)
-	d.AllowReplacing()
-	d.AllowChecksums()
 	c := log.DefaultConfig()
 	c.Journaled, c.HasFillers, c.RetentionBytes = true, true, 0
 	l, _, err := d.OpenLog("t", topicID, c)

@@ -76,14 +76,6 @@ func (d *Dir) options(dir string, n *NewLog) log.Options {
 	return o
 }
 
-// AllowReplacing lets logs replace their segments, for good: the cluster has no program any more
-// that could not open them afterwards.
-func (d *Dir) AllowReplacing() { d.mayReplace.Store(true) }
-
-// AllowChecksums lets logs store the checksums of batches with their producer state. It cannot be undone. It should be called
-// before logs are opened, because their recovery may store that state.
-func (d *Dir) AllowChecksums() { d.mayStoreChecksums.Store(true) }
-
 func keyOf(id kafka.TopicIDPartition) journal.Key {
 	return journal.Key{TopicID: id.TopicID, Partition: id.Partition, Generation: 1}
 }

@@ -134,12 +134,10 @@ type Dir struct {
 
 	// whole is the file system, for checkpoints and for the bulk lane: each hears of every
 	// error. nil: it cannot be synced at once.
-	whole, bulkWhole  vfs.Whole
-	failed            atomic.Pointer[stopped]
-	mayReplace        atomic.Bool // see AllowReplacing
-	mayStoreChecksums atomic.Bool // see AllowChecksums
-	hurry             atomic.Bool // the ring fills: checkpoints do not pause
-	stuck             atomic.Bool // a round waits for room in the ring
+	whole, bulkWhole vfs.Whole
+	failed           atomic.Pointer[stopped]
+	hurry            atomic.Bool // the ring fills: checkpoints do not pause
+	stuck            atomic.Bool // a round waits for room in the ring
 
 	// Signals of capacity 1.
 	kick chan struct{} // the group is not empty
@@ -267,11 +265,10 @@ func Open(o Options) (*Dir, error) {
 	d.Tails = Tails{d: d}
 	d.eraser.d, d.eraser.requested = d, signal()
 	d.sweeper = slowDeleter{d: d, queue: make(chan doomed, slowDeletesMax)}
-	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
+	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add,
 		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache = &log.Cache{}
 	d.forLogs.Appended, d.forLogs.Buffers = d.Appended, &log.WriteBuffers{}
-	d.forLogs.MayStoreChecksums = d.mayStoreChecksums.Load
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)

@@ -17,24 +17,13 @@ import (
 // checksum. A replay of the log cannot find that again, and windows are not synced. So the file holdfast.checksums has the
 // original checksums, and is durable before the log has such a batch.
 
-// producersToEncodeLocked returns the producer table, which stores its checksums if the feature level allows that.
-func (l *Log) producersToEncodeLocked() *producer.Table {
-	if l.StoresChecksums() {
-		l.mu.table.StoreChecksums()
-	}
-	return l.mu.table
-}
-
-// StoresChecksums reports whether Options.MayStoreChecksums allows checksums in the stored producer state.
-func (l *Log) StoresChecksums() bool { return l.mayStoreChecksums != nil && l.mayStoreChecksums() }
-
 // ProducersBelow returns the encoded producer state for a replica whose log begins at the offset `start`, or nil if there is
 // none. The replica passes it to Inherit. It will not learn what was declared lost below `start`, so it gets no
 // checksum that could confirm the retry of such a batch.
 func (l *Log) ProducersBelow(start kafka.Offset) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	below := l.producersToEncodeLocked().Below(start)
+	below := l.mu.table.Below(start)
 	below.ForgetChecksums(l.hasGivenUpLocked)
 	return encodeUnlessEmpty(below)
 }
@@ -42,7 +31,7 @@ func (l *Log) ProducersBelow(start kafka.Offset) []byte {
 // CompactedChecksums returns the encoded checksums of the remembered batches in [from, to) that compaction may have changed,
 // or nil if there are none. A follower that copies these batches passes them to InheritChecksums.
 func (l *Log) CompactedChecksums(from, to kafka.Offset) []byte {
-	if to = min(to, l.compactedEnd()); from >= to || !l.StoresChecksums() {
+	if to = min(to, l.compactedEnd()); from >= to {
 		return nil
 	}
 	l.mu.Lock()
@@ -63,8 +52,8 @@ func (l *Log) compactedEnd() kafka.Offset {
 	return max(state.SupersedeEnd, state.Reaped)
 }
 
-// InheritChecksums durably stores a leader's CompactedChecksums for the batches that the caller appends next. A leader sends
-// them only at a feature level that allows the file. The call blocks on disk I/O.
+// InheritChecksums durably stores a leader's CompactedChecksums for the batches that the caller appends next.
+// The call blocks on disk I/O.
 func (l *Log) InheritChecksums(encoded []byte) error {
 	inherited, err := producer.DecodeWindow(encoded, 0)
 	if err != nil {

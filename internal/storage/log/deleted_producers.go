@@ -78,7 +78,7 @@ func (l *Log) announceRoll() bool {
 func (l *Log) postponesRollLocked() bool {
 	end := l.mu.end
 	return (l.mu.start == end || l.mu.nextStart == end) && l.mu.rollsAt != end && l.activeLocked().base < end &&
-		l.StoresChecksums() && l.mu.table.HasBatchBelow(end)
+		l.mu.table.HasBatchBelow(end)
 }
 
 func (l *Log) unlessHarmless(err error) error {
@@ -93,11 +93,11 @@ func (l *Log) unlessHarmless(err error) error {
 func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 	l.mu.Lock()
 	at := l.mu.table.BatchBase(l.mu.start) // A replay must still get a batch that a trim has split.
-	if !l.StoresChecksums() || !l.mu.table.HasBatchBelow(at) {
+	if !l.mu.table.HasBatchBelow(at) {
 		l.mu.Unlock()
 		return kafka.NoOffset, nil
 	}
-	deleted := l.producersToEncodeLocked().Below(at)
+	deleted := l.mu.table.Below(at)
 	l.mu.windows = slices.DeleteFunc(l.mu.windows, func(w encodedWindow) bool { return w.end == at })
 	l.mu.Unlock()
 	return at, l.replaceWindow(at, deleted)
@@ -107,7 +107,7 @@ func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 // synced, because they are deleted.
 func (l *Log) syncWindowAt(at kafka.Offset) error {
 	l.mu.Lock()
-	isNeeded := l.StoresChecksums() && l.mu.table.HasBatchBelow(at)
+	isNeeded := l.mu.table.HasBatchBelow(at)
 	if isNeeded && at == l.mu.end && at != l.activeLocked().base {
 		l.encodeWindowLocked(false)
 	}
@@ -120,7 +120,7 @@ func (l *Log) syncWindowAt(at kafka.Offset) error {
 	if len(pending) == 0 {
 		if _, err := l.readWindow(at); err != nil { // It was dropped from memory, or a crash has lost it.
 			l.mu.Lock()
-			pending = []encodedWindow{{end: at, window: l.producersToEncodeLocked().Below(at).EncodeWindow()}}
+			pending = []encodedWindow{{end: at, window: l.mu.table.Below(at).EncodeWindow()}}
 			l.mu.Unlock()
 		}
 	}

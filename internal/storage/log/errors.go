@@ -28,8 +28,8 @@ var (
 	ErrUnfinished  = logfile.ErrUnfinished
 	ErrForeign     = logfile.ErrForeign
 	ErrNewerFormat = logfile.ErrNewerFormat
-	// ErrNotYet: a segment was to be replaced while older programs may have to open the log.
-	ErrNotYet = errors.New("segments can be replaced once the upgrade of the cluster is finalised (holdfast cluster upgrade)")
+	// ErrNotYet: a segment cannot be made anew before the replica has caught up.
+	ErrNotYet = errors.New("the replica has to catch up first")
 	// ErrClosed: Close was called.
 	ErrClosed = permit.ErrClosed
 )

@@ -82,12 +82,6 @@ type Options struct {
 	// Failed, when set, is told when a write or a sync has taken the log offline. It must
 	// not wait.
 	Failed func(error)
-	// MayReplace tells whether closed segments may be replaced. Programs that know no manifest
-	// cannot open the log afterwards. nil: they may not.
-	MayReplace func() bool
-	// MayStoreChecksums reports whether the producer state on disk may include the checksums of batches, which older programs
-	// cannot read. If it is nil, it may not.
-	MayStoreChecksums func() bool
 	// Changed, when set, is told that the next checkpoint has something to do, once until that
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
@@ -152,14 +146,11 @@ type Replay struct {
 type Log struct {
 	fsys        *permit.Scope    // ends with the log
 	failed      func(error)      // see Options
-	mayReplace  func() bool      // likewise
 	mayReserve  func(int64) bool // likewise
 	files       *Files
 	buffers     *WriteBuffers
 	cache       *Cache
 	allAppended func() int64
-
-	mayStoreChecksums func() bool // see Options
 
 	pieces   *atomic.Int64
 	told     func(*Log) // Options.Changed
@@ -238,10 +229,10 @@ type Log struct {
 }
 
 func newLog(o Options) *Log {
-	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
+	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, buffers: o.Buffers, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
-	l.stamp, l.allAppended, l.mayStoreChecksums = o.Stamp, o.Appended, o.MayStoreChecksums
+	l.stamp, l.allAppended = o.Stamp, o.Appended
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
 	}

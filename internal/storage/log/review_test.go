@@ -173,7 +173,6 @@ func TestReview_NoDescriptorForTheDirectoryOfANewSegment(t *testing.T) {
 // elsewhere. A reader that still has the old one must not look its way up there.
 func TestReview_CursorOfAReplacement(t *testing.T) {
 	l := reviewLog(t, vfs.NewMem(1), 1<<20)
-	l.mayReplace = func() bool { return true }
 	for range 5 {
 		if err := reviewAppend(t, l, 1000); err != nil {
 			t.Fatal(err)

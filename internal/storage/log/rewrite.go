@@ -43,8 +43,8 @@ type Rewrite struct {
 // rewriteChunk is the number of bytes that a Rewrite buffers before writing them to the file.
 const rewriteChunk = 1 << 20
 
-// Rewrite starts replacing the closed segments that cover exactly the offsets [from, to). It returns ErrNotYet
-// while Options.MayReplace forbids replacement, and ErrChanged if the offsets are not segment boundaries. It
+// Rewrite starts replacing the closed segments that cover exactly the offsets [from, to). It returns
+// ErrChanged if the offsets are not segment boundaries. It
 // returns ErrOpen if a segment is not yet sealed, and a *CorruptionError if a segment has known corruption.
 func (l *Log) Rewrite(from, to kafka.Offset) (*Rewrite, error) {
 	l.mu.Lock()
@@ -62,9 +62,6 @@ func (l *Log) Rewrite(from, to kafka.Offset) (*Rewrite, error) {
 }
 
 func (l *Log) rewriteLocked(from, to kafka.Offset) (*Rewrite, error) {
-	if l.mayReplace == nil || !l.mayReplace() {
-		return nil, fmt.Errorf("rewrite log %s: %w", l.dir, ErrNotYet)
-	}
 	if err := l.usableLocked(); err != nil {
 		return nil, err
 	}
@@ -287,7 +284,7 @@ func (r *Rewrite) Replace() error {
 // prepareSwap calls `prepare`, and then stores the checksums that the swap may change.
 func (r *Rewrite) prepareSwap(prepare func() error) error {
 	err := prepare()
-	if err == nil && r.l.StoresChecksums() {
+	if err == nil {
 		err = r.l.storeChecksums(max(r.to, r.l.compactedEnd()))
 	}
 	if err != nil && !errors.Is(err, ErrChanged) {

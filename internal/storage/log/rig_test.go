@@ -23,8 +23,7 @@ var testKey = journal.Key{TopicID: kafka.TopicID{1, 2, 3}, Partition: 0, Generat
 func testOptions(fsys vfs.FS) log.Options {
 	c := log.DefaultConfig()
 	c.SegmentBytes = 1 << 20
-	return log.Options{FS: fsys, Clock: clock.Real{}, Dir: testDir, Key: testKey, Topic: "t", Config: c,
-		MayReplace: func() bool { return true }}
+	return log.Options{FS: fsys, Clock: clock.Real{}, Dir: testDir, Key: testKey, Topic: "t", Config: c}
 }
 
 func newMem(seed uint64) *vfs.Mem {

@@ -30,7 +30,7 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 		l.mu.sinceWindow = 0
 		return
 	}
-	w := encodedWindow{end: l.mu.end, window: l.producersToEncodeLocked().EncodeWindow()}
+	w := encodedWindow{end: l.mu.end, window: l.mu.table.EncodeWindow()}
 	if atBase {
 		w.snapshot = l.mu.table.Encode(l.mu.end)
 	}

@@ -19,7 +19,6 @@ const deletedProducer kafka.ProducerID = 7
 func logWithProducer(t *testing.T) (*log.Log, log.Options, *vfs.Mem) {
 	disk := newMem(1)
 	o := testOptions(disk)
-	o.MayStoreChecksums = func() bool { return true }
 	l := mustCreate(t, o)
 	appendData(t, l, batchOf(0, 0, 1, 10, 1, &record.Producer{ID: deletedProducer}))
 	return l, o, disk
@@ -141,7 +140,7 @@ func (b *beforeOpen) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
 func TestSetStart_KeepsTheProducersDuringARoll(t *testing.T) {
 	disk := newMem(1)
 	o, hook := testOptions(disk), &beforeOpen{FS: disk, name: segmentFile(1, logfile.SuffixLog)}
-	o.FS, o.MayStoreChecksums = hook, func() bool { return true }
+	o.FS = hook
 	l := mustCreate(t, o)
 	appendData(t, l, batchOf(0, 0, 1, 10, 1, &record.Producer{ID: deletedProducer}))
 	hook.do = sync.OnceFunc(func() { must(t, l.SetStart(1)) })

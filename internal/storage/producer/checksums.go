@@ -9,10 +9,6 @@ type checksum struct {
 	isKnown bool
 }
 
-// StoreChecksums makes EncodeWindow include the checksums from now on. Programs below meta.LevelChecksums cannot read such a
-// window. A table that was decoded from one keeps storing its checksums.
-func (t *Table) StoreChecksums() { t.storesChecksums = true }
-
 // LacksChecksums reports whether the checksum of any remembered batch is unknown.
 func (t *Table) LacksChecksums() bool {
 	for e := t.first; e != nil; e = e.next {
@@ -40,7 +36,6 @@ func (t *Table) ForgetChecksums(isLost func(from, to kafka.Offset) bool) {
 // It ends after its last batch, and is only for AdoptChecksums, AddChecksums and EncodeWindow.
 func (t *Table) Checksums(from, to kafka.Offset) *Table {
 	part := New()
-	part.storesChecksums = true
 	part.addChecksums(t, from, to)
 	return part
 }

@@ -46,6 +46,26 @@ func TestWindow_Version3IsRead(t *testing.T) {
 	}
 }
 
+// olderWindows have two batches of producer 1, and no checksums. Version 2 also has an open transaction at offset 5.
+var olderWindows = []string{"testdata/version1.window", "testdata/version2.window"}
+
+func TestWindow_OlderVersionsAreRead(t *testing.T) {
+	want := producer.New()
+	add(want, data(1, 0, 0, 2), 0)
+	add(want, data(1, 0, 2, 3), 0)
+	for _, name := range olderWindows {
+		window, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want.ForgetChecksums(func(_, _ kafka.Offset) bool { return true })
+		if !bytes.Equal(load(string(window)).EncodeWindow(), want.EncodeWindow()) {
+			t.Errorf("%s is read as another table", name)
+		}
+		add(want, inTxn(data(2, 0, 0, 1)), 0)
+	}
+}
+
 func TestAdoptChecksums_OnlyFromTheSameBatch(t *testing.T) {
 	sent := summed(data(1, 3, 0, 2), 0xc0ffee)
 	for name, c := range map[string]struct {

@@ -427,8 +427,7 @@ func (p *Partition) decideRetry(b *Batch, original Original) Decision {
 }
 
 // hasChecksumOf reports whether the original's checksum is known, and is that of the batch. The checksum also covers
-// timestamps and compression. Below meta.LevelChecksums, a replica may not know it after a restart, or if it copied the log
-// after the records were removed.
+// timestamps and compression. A replica may not know it if a release before 0.6.0 removed the records.
 func (p *Partition) hasChecksumOf(b *Batch, original Original) bool {
 	if p.Plants(mutantTimestampsSuffice) {
 		return b.Header.MaxTimestamp == original.AppendTime

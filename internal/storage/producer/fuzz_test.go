@@ -62,11 +62,13 @@ func FuzzDecode(f *testing.F) {
 }
 
 func FuzzDecodeWindow(f *testing.F) {
-	withChecksums, err := os.ReadFile(sampleWithChecksums)
-	if err != nil {
-		f.Fatal(err)
+	for _, name := range append(olderWindows, sampleWithChecksums) {
+		window, err := os.ReadFile(name)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(window)
 	}
-	f.Add(withChecksums)
 	fuzzDecoder(f,
 		func(b []byte) (*producer.Table, error) { return producer.DecodeWindow(b, 0) },
 		(*producer.Table).EncodeWindow)

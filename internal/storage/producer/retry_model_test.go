@@ -71,7 +71,6 @@ func (w *retryWorld) validates() bool { return w.schemaCodes != [retryValues]kaf
 // retryModel is the broker under test.
 type retryModel struct {
 	planted
-	hasLevel bool // The feature level allows checksums.
 }
 
 func mustDecode(window string) *Table {
@@ -84,14 +83,13 @@ func mustDecode(window string) *Table {
 
 // inMemory encodes all that a table knows.
 func inMemory(t *Table) string {
-	t.StoreChecksums()
 	return string(t.EncodeWindow())
 }
 
 // stored returns the table as the feature level allows it to be stored or sent.
 func (m retryModel) stored(w *retryWorld) *Table {
 	t := mustDecode(w.table)
-	t.storesChecksums = m.hasLevel && !m.Plants(mutantWindowWithoutChecksums)
+	t.ForgetChecksums(func(_, _ kafka.Offset) bool { return m.Plants(mutantWindowWithoutChecksums) })
 	return t
 }
 
@@ -175,7 +173,7 @@ func (m retryModel) judge(w *retryWorld, b sentBatch, d Decision, isUnreadable b
 			continue
 		}
 		isRemoved := original.isCompacted || uint8(at) < w.logStart
-		if !isRemoved && !isUnreadable || isRemoved && m.hasLevel && original.sentBatch == b {
+		if !isRemoved && !isUnreadable || isRemoved && original.sentBatch == b {
 			return "true retry"
 		}
 	}
@@ -259,7 +257,7 @@ func (m retryModel) brokerSteps(w retryWorld, visit retryVisit) {
 		happens(at >= w.localStart && !isCompacted, "evict", func(w *retryWorld) { checkpoint(w); w.localStart = at + 1 })
 		happens(at >= w.localStart && !w.log[at].isCompacted, "declare lost", func(w *retryWorld) { w.log[at].isLost = true })
 		happens(w.logStart == w.localStart, "compact", func(w *retryWorld) {
-			if w.log[at].isCompacted = true; m.hasLevel && !m.Plants(mutantNoChecksumsFile) {
+			if w.log[at].isCompacted = true; !m.Plants(mutantNoChecksumsFile) {
 				w.file = string(mustDecode(w.table).Checksums(0, kafka.Offset(w.end)).EncodeWindow())
 			}
 		})
@@ -269,10 +267,10 @@ func (m retryModel) brokerSteps(w retryWorld, visit retryVisit) {
 	happens(true, "a new replica takes over", func(w *retryWorld) {
 		leader, start := m.stored(w), kafka.Offset(w.localStart)
 		w.window, w.file = string(NewAt(start).EncodeWindow()), ""
-		if w.logStart < w.localStart || m.hasLevel && !m.Plants(mutantCopiesWithoutDeleted) {
+		if w.logStart < w.localStart || !m.Plants(mutantCopiesWithoutDeleted) {
 			w.window = string(leader.Below(start).EncodeWindow())
 		}
-		if m.hasLevel && !m.Plants(mutantCopiesWithoutChecksums) {
+		if !m.Plants(mutantCopiesWithoutChecksums) {
 			w.file = string(leader.Checksums(start, leader.End()).EncodeWindow())
 		}
 		w.rebuild(mustDecode(w.window))
@@ -306,13 +304,11 @@ func (m retryModel) explore() (fault, trace string, states int) {
 }
 
 func TestRetryModel_Holds(t *testing.T) {
-	for _, hasLevel := range []bool{false, true} {
-		fault, trace, states := retryModel{hasLevel: hasLevel}.explore()
-		if fault != "" {
-			t.Errorf("with checksums %t, %q is violated: %s", hasLevel, fault, trace)
-		}
-		t.Logf("with checksums %t: %d states", hasLevel, states)
+	fault, trace, states := retryModel{}.explore()
+	if fault != "" {
+		t.Errorf("%q is violated: %s", fault, trace)
 	}
+	t.Logf("%d states", states)
 }
 
 func TestRetryModel_RefutesEveryMutant(t *testing.T) {
@@ -332,7 +328,7 @@ func TestRetryModel_RefutesEveryMutant(t *testing.T) {
 		{"a new replica gets no checksums of compacted batches", mutantCopiesWithoutChecksums, "true retry"},
 		{"a new replica gets no state for deleted batches", mutantCopiesWithoutDeleted, "true retry"},
 	} {
-		fault, trace, states := retryModel{planted: planted{broken: x.broken}, hasLevel: true}.explore()
+		fault, trace, states := retryModel{planted: planted{broken: x.broken}}.explore()
 		if fault != x.fault {
 			t.Errorf("%s: violates %q, want %q: %s", x.name, fault, x.fault, trace)
 		}

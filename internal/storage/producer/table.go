@@ -37,7 +37,6 @@ type Table struct {
 	stats     Stats
 	txns      *transactions // nil until the log has had one
 
-	storesChecksums bool // see StoreChecksums
 }
 
 // Stats count what may have cost a producer its protection, since the table was
@@ -280,7 +279,7 @@ func (t *Table) unlink(e *entry) {
 func (t *Table) Clone() *Table {
 	c := NewBounded(t.max)
 	c.end, c.forgotten, c.stats, c.txns = t.end, t.forgotten, t.stats, t.txns.clone()
-	c.bytes, c.storesChecksums = t.bytes, t.storesChecksums
+	c.bytes = t.bytes
 	for e := t.first; e != nil; e = e.next {
 		twin := *e
 		twin.prev, twin.next = nil, nil

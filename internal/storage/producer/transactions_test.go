@@ -93,16 +93,16 @@ func TestFirstUnstable_AReplayStaysBoundedAndNeverTooHigh(t *testing.T) {
 	}
 }
 
-func TestWindow_KeepsItsFirstVersionUntilATransaction(t *testing.T) {
+func TestWindow_SaysWhetherTheLogHadATransaction(t *testing.T) {
 	table := producer.New()
 	add(table, data(1, 0, 0, 1), 0)
-	if w := table.EncodeWindow(); w[1] != 1 || load(string(w)).HadTransactions() {
-		t.Errorf("without transactions: version %d", w[1])
+	if load(string(table.EncodeWindow())).HadTransactions() {
+		t.Error("a window without transactions says that the log had one")
 	}
 	mark(table, 2, 0, record.EndTxn{})
 	table.Expire(1e12, 0)
-	if w := table.EncodeWindow(); w[1] != 2 || !load(string(w)).HadTransactions() {
-		t.Errorf("after a marker whose producer has expired: version %d", w[1])
+	if !load(string(table.EncodeWindow())).HadTransactions() {
+		t.Error("the window forgets a marker whose producer has expired")
 	}
 }
 

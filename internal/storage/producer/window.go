@@ -50,11 +50,11 @@ const (
 	windowBatchSize        = 24
 )
 
-// EncodeWindow returns the whole table but the clock's part of it. The checksums are included only after StoreChecksums.
+// EncodeWindow returns the whole table but the clock's part of it. It writes version 3.
 // DecodeWindow gives a table that answers every Check as this one does.
 func (t *Table) EncodeWindow() []byte {
 	out := make([]byte, windowHeaderSize, t.windowSize())
-	binary.BigEndian.PutUint16(out, t.windowVersion())
+	binary.BigEndian.PutUint16(out, windowVersionChecksums)
 	binary.BigEndian.PutUint64(out[6:], uint64(t.end))
 	binary.BigEndian.PutUint64(out[14:], uint64(t.forgotten))
 	binary.BigEndian.PutUint32(out[22:], uint32(t.count))
@@ -71,9 +71,7 @@ func (t *Table) EncodeWindow() []byte {
 			out = binary.BigEndian.AppendUint64(out, uint64(b.lastOffset))
 			out = binary.BigEndian.AppendUint32(out, uint32(b.offsetDelta))
 			out = binary.BigEndian.AppendUint64(out, uint64(b.timestamp))
-			if t.storesChecksums {
-				out = b.checksum.appendTo(out)
-			}
+			out = b.checksum.appendTo(out)
 		}
 	}
 	if t.txns != nil {
@@ -88,23 +86,6 @@ func (t *Table) EncodeWindow() []byte {
 	return out
 }
 
-func (t *Table) windowVersion() uint16 {
-	switch {
-	case t.storesChecksums:
-		return windowVersionChecksums
-	case t.txns != nil:
-		return windowVersionTxn
-	}
-	return windowVersion
-}
-
-func (t *Table) encodedBatchSize() int {
-	if t.storesChecksums {
-		return windowBatchSize + windowChecksumSize
-	}
-	return windowBatchSize
-}
-
 func (c checksum) appendTo(out []byte) []byte {
 	isKnown := byte(0)
 	if c.isKnown {
@@ -117,7 +98,7 @@ func (c checksum) appendTo(out []byte) []byte {
 func (t *Table) windowSize() int {
 	size := windowHeaderSize
 	for e := t.first; e != nil; e = e.next {
-		size += windowEntrySize + int(e.count)*t.encodedBatchSize()
+		size += windowEntrySize + int(e.count)*(windowBatchSize+windowChecksumSize)
 	}
 	if t.txns != nil {
 		size += 12 + len(t.txns.ended)*windowEndedSize
@@ -135,8 +116,10 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 	if err := checkCRC(b, version, windowCRCEnd, windowHeaderSize); err != nil {
 		return nil, err
 	}
-	t := New()
-	t.storesChecksums = version == windowVersionChecksums
+	t, batchSize := New(), windowBatchSize
+	if version == windowVersionChecksums {
+		batchSize += windowChecksumSize
+	}
 	t.end = kafka.Offset(binary.BigEndian.Uint64(b[6:]))
 	t.forgotten = kafka.ProducerID(binary.BigEndian.Uint64(b[14:]))
 	n := int(int32(binary.BigEndian.Uint32(b[22:])))
@@ -145,7 +128,7 @@ func DecodeWindow(b []byte, loadTime kafka.Timestamp) (*Table, error) {
 	}
 	p := windowHeaderSize
 	for range n {
-		e, size, ok := decodeWindowEntry(b[p:], t.encodedBatchSize(), loadTime)
+		e, size, ok := decodeWindowEntry(b[p:], batchSize, loadTime)
 		if !ok {
 			return nil, corrupt(p, ErrTruncated, "an entry does not fit")
 		}
@@ -244,7 +227,6 @@ func (t *Table) BatchBase(offset kafka.Offset) kafka.Offset {
 // never passes an open transaction.
 func (t *Table) Below(start kafka.Offset) *Table {
 	below := NewAt(start)
-	below.storesChecksums = t.storesChecksums
 	for e := t.first; e != nil; e = e.next {
 		kept := &entry{id: e.id, epoch: e.epoch, coordinatorEpoch: e.coordinatorEpoch, timestamp: e.timestamp,
 			txnFirst: kafka.NoOffset, appendedAt: e.appendedAt}
