@@ -37,7 +37,7 @@ GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldente
 GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules manual lint fuzz check accident rigs prove prove-core prove-suites prove-oldest prove-check bench gen screenshots dist install clean
+.PHONY: help dev build test test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules manual lint fuzz check accident rigs prove prove-suites prove-oldest prove-check bench gen screenshots dist install clean
 
 help:
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' Makefile
@@ -54,8 +54,6 @@ test: ## go test -short of the broker's core, with a few tests of whole brokers
 
 test-all: ## go test ./...
 	@$(TEST) $(GOTESTFLAGS) ./...
-
-test-slow: test-all # an older name
 
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
@@ -126,10 +124,6 @@ rigs: build # what CI runs of the rigs: brokers killed and without power, the ac
 
 prove: # the promises of proof.md, in about an hour on a quiet machine; PROVEFLAGS=-rest: only the missing, failed and stale ones (needs root)
 	go run ./tests/prove $(PROVEFLAGS)
-
-# An older name of prove.
-prove-core:
-	go run ./tests/prove -core $(PROVEFLAGS)
 
 prove-suites: # every suite at full size, for hours; writes clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, nginx, promtool, micromamba)
 	go run ./tests/prove -suites $(PROVEFLAGS)

@@ -27,13 +27,13 @@ import (
 
 // options are the flags of the command.
 type options struct {
-	suites, oldest, ci, core bool
-	check, render            bool
-	missing, rest            bool
-	only, skip, small        []string
-	within                   time.Duration
-	lanes                    int
-	out                      string
+	suites, oldest, ci bool
+	check, render      bool
+	missing, rest      bool
+	only, skip, small  []string
+	within             time.Duration
+	lanes              int
+	out                string
 }
 
 // everySuite is the value of -small that names all suites.
@@ -57,7 +57,6 @@ func parseFlags() (o options) {
 	flag.BoolVar(&o.suites, "suites", false, "run the suites instead of the promises")
 	flag.BoolVar(&o.oldest, "oldest", false, "run new seeds of the worlds, some fuzzing, and the suites that ran longest ago")
 	flag.BoolVar(&o.ci, "ci", false, "run the tests of CI, and save no result")
-	flag.BoolVar(&o.core, "core", false, "give the chosen suites fewer rounds, as -oldest does")
 	flag.BoolVar(&o.missing, "missing", false, "run only what has not passed")
 	flag.BoolVar(&o.rest, "rest", false, "run only what has not passed on this product code")
 	flag.BoolVar(&o.check, "check", false, "run nothing; fail if a suite has failed, or a promise has not passed on this product code")
@@ -92,8 +91,8 @@ func main() {
 }
 
 func prove(ctx context.Context, o options) error {
-	if o.oldest && (o.ci || o.core || o.rest || o.missing) {
-		return errors.New("-oldest chooses the suites itself: leave out -ci, -core, -rest and -missing")
+	if o.oldest && (o.ci || o.rest || o.missing) {
+		return errors.New("-oldest chooses the suites itself: leave out -ci, -rest and -missing")
 	}
 	began, st := time.Now(), store{root: rig.Root(), page: o.out}
 	last, err := st.load()

@@ -75,7 +75,7 @@ func (o options) suiteJob(s suite, last record) *job {
 	case slices.Contains(o.small, s.name), slices.Contains(o.small, everySuite), o.oldest && (s.long || !last.CutOff.IsZero()),
 		s.once && s.smallTarget == "":
 		r.size, r.limit = small, shortLimit
-	case o.oldest, o.core:
+	case o.oldest:
 		r.size, r.env = reduced, []string{fmt.Sprint("HOLDFAST_RIG_DIVISOR=", cmp.Or(s.divisor, 5))}
 	}
 	return &job{name: s.name, runs: []*run{r}, alone: s.alone}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestNoFlagOrVariableShortensAPromise(t *testing.T) {
-	jobs := options{only: []string{"upgrade", "mirror"}, small: []string{everySuite}, core: true}.plan(results{}, "")
+	jobs := options{only: []string{"upgrade", "mirror"}, small: []string{everySuite}}.plan(results{}, "")
 	if len(jobs) != 2 || jobs[0].runs[0].size != full || jobs[1].runs[0].size != small {
 		t.Error("want the promise at full size, and the suite with small counts")
 	}
