@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logfile"
@@ -113,28 +112,6 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 		}
 		k.Put()
 		k.Want("b=1", "c=1")
-	})
-}
-
-// An upgraded cluster must compact nothing until the feature level is finalized.
-func TestCompaction_WaitsForTheFeatureLevel(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, meta.LevelCompaction-1)
-		k.Put("a=1", "a=2")
-		k.StopAll()
-		for _, b := range k.Brokers {
-			b.Level = 0
-		}
-		k.StartAll()
-		k.Put("a=3")
-		k.StopAll() // a clean stop flushes all records to the segments
-		k.StartAll()
-		k.Want("a=1", "a=2", "a=3")
-		if refused := k.Finalize(k.Admin); refused != "" {
-			t.Fatal(refused)
-		}
-		k.Put()
-		k.Want("a=3")
 	})
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/logtest"
@@ -22,8 +21,7 @@ import (
 type outage struct {
 	brokers       int
 	age           time.Duration // The snapshots are this much older than the eleventh record.
-	level         meta.FeatureLevel
-	isNotRestored bool // All brokers keep their disks.
+	isNotRestored bool          // All brokers keep their disks.
 
 	// These are optional. `write` writes the eleventh record. `whileDown` runs while all brokers are down, and `whileAway`
 	// while only the last one is.
@@ -34,9 +32,6 @@ type outage struct {
 // play returns the cluster after the outage, and its last broker.
 func (o outage) play(t *testing.T) (f *brokertest.Cluster, good *brokertest.Broker) {
 	f = brokertest.New(t, brokertest.Options{Brokers: o.brokers, Seed: 5003, AdminListeners: true})
-	for _, b := range f.Brokers {
-		b.Level = o.level
-	}
 	f.StartAll()
 	c := f.Client()
 	defer c.Close()
@@ -129,25 +124,6 @@ func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestRestored_BelowLevel14TheDirectorySaysIt(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f, good := outage{brokers: 2, level: meta.LevelDemotion}.play(t)
-		defer f.StopAll()
-		good.PowerCut(2)
-		f.StartAll()
-		if c := good.Check("set aside here"); !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") {
-			t.Fatalf("after a restart, health says %+v", c)
-		}
-		if err := good.Env.FS.RemoveAll(good.Tails()[0]); err != nil {
-			t.Fatal(err)
-		}
-		<-time.After(3 * time.Second)
-		if c := good.Check("set aside here"); c.Reason != "" {
-			t.Errorf("without the directory, health says %+v", c)
-		}
-	})
 }
 
 // The leader dies with a record that no other replica has. Each case is something that the other brokers do before

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
@@ -64,20 +63,15 @@ func wantNotLogged(f *brokertest.Cluster, text string) {
 // The disk of each broker hangs in turn, including the controller's. The other brokers must take over without
 // waiting for the session timeout.
 func TestHangingDisk_OthersTakeOver(t *testing.T) {
-	for _, level := range []meta.FeatureLevel{meta.LevelReleased, meta.FeatureLevelMax} {
-		prepare := func(f *brokertest.Cluster) {
-			f.Settings = append(f.Settings, brokertest.Setting("broker.session.timeout.ms", "18000"))
-			for _, b := range f.Brokers {
-				b.Level = level
-			}
-		}
-		for i := range 3 {
-			t.Run(fmt.Sprint("level ", level, " broker ", i+1), func(t *testing.T) {
-				withDiskFaultRig(t, prepare, func(t *testing.T, f *brokertest.Cluster, c *kgo.Client) {
-					outliveHang(t, f, c, f.Brokers[i])
-				})
+	prepare := func(f *brokertest.Cluster) {
+		f.Settings = append(f.Settings, brokertest.Setting("broker.session.timeout.ms", "18000"))
+	}
+	for i := range 3 {
+		t.Run(fmt.Sprint("broker ", i+1), func(t *testing.T) {
+			withDiskFaultRig(t, prepare, func(t *testing.T, f *brokertest.Cluster, c *kgo.Client) {
+				outliveHang(t, f, c, f.Brokers[i])
 			})
-		}
+		})
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/vnet"
@@ -173,24 +172,6 @@ func TestLinks_AStopCountsThem(t *testing.T) {
 			m.T.Errorf("the repair has not ended the wait: %v\n%s", err, active.Log)
 		}
 		m.mustWrite(rest[0])
-	})
-}
-
-// Before an upgrade is finalized, leadership does not move away from a leader that cannot reach its followers.
-// Stopping that broker must then be allowed, and must fix the problem.
-func TestLinks_TheStopOfAStrandedLeaderIsTheCure(t *testing.T) {
-	meshOf(t, 3, func(f *brokertest.Cluster) { f.Brokers[0].Level = meta.LevelShareGroups }, func(m *mesh) {
-		active, rest := m.controller()
-		sick := rest[0]
-		m.loseLarge(sick)
-		if m.write(active, "orders", []int32{int32(sick.ID - 1)}, 30*time.Second) == nil {
-			m.T.Fatal("a leader has moved below feature level 19")
-		}
-		m.WantPage(sick, "/readyz", 503, "its links to most other brokers are broken")
-		m.wantStop(active, rest[1], "do not reach each other")
-		m.wantStop(active, sick, "")
-		sick.Kill(1)
-		m.mustWrite(active)
 	})
 }
 

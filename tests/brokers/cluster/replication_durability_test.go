@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/serving/report"
 	"holdfast/tests/harness/brokertest"
@@ -26,8 +25,8 @@ func setDurability(f *brokertest.Cluster, c *kgo.Client, mode config.Durability,
 	<-time.After(time.Second)
 }
 
-// Until an upgrade is finalized each broker has its own default durability, so a leader may need an fsync from a
-// follower in page-cache mode. With min ISR 3, no write is acknowledged without that follower.
+// The brokers' default durabilities differ, so a leader needs an fsync from a follower whose own default is
+// page-cache. With min ISR 3, no write is acknowledged without that follower.
 func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T) {
 	const cached, synced = config.DurabilityPageCache, config.DurabilityFsync
 	for name, differ := range map[string]func(f *brokertest.Cluster, c *kgo.Client, leader, follower *brokertest.Broker){
@@ -54,9 +53,6 @@ func TestDurability_ALeaderGetsItsSyncsFromAFollowerInPageCacheMode(t *testing.T
 			brokertest.Bubble(t, func(t *testing.T) {
 				f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 3002, AdminListeners: true,
 					Settings: []string{config.MinISRKey, "3"}})
-				for _, b := range f.Brokers {
-					b.Level = meta.LevelCompaction
-				}
 				f.StartAll()
 				c := f.Client()
 				defer time.AfterFunc(time.Minute, c.Close).Stop() // a stuck write would otherwise wait forever

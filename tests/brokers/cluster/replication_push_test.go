@@ -55,8 +55,7 @@ func TestCluster_PushesFallBackToFetches(t *testing.T) {
 	})
 }
 
-// A follower with push replication disabled must replicate by fetching. A broker of an older version, whose fetches
-// do not ask for pushes, behaves the same.
+// A follower with push replication disabled must replicate by fetching.
 func TestCluster_ABrokerThatTakesNoPushesFetches(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 42, AdminListeners: true})

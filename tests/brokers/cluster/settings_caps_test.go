@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -16,18 +15,15 @@ import (
 )
 
 func TestSettings_AGenerousLimitIsCappedWithAMessage(t *testing.T) {
-	for level, want := range map[meta.FeatureLevel]string{0: "counts as 104857600", meta.LevelDemotion: "cluster upgrade"} {
-		brokertest.Bubble(t, func(t *testing.T) {
-			f := fixture.NewTxnCluster(t, 2, 3)
-			f.Brokers[2].Level = level
-			f.Start()
-			generous := map[string]*string{"max.message.bytes": new("2147483647")}
-			made, err := kadm.NewClient(f.Admin).CreateTopic(t.Context(), 1, 3, generous, "big")
-			if (err == nil) != (level == 0) || !strings.Contains(made.ErrMessage, want) {
-				t.Errorf("level %d: %v, %q", level, err, made.ErrMessage)
-			}
-		})
-	}
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := fixture.NewTxnCluster(t, 2, 3)
+		f.Start()
+		generous := map[string]*string{"max.message.bytes": new("2147483647")}
+		made, err := kadm.NewClient(f.Admin).CreateTopic(t.Context(), 1, 3, generous, "big")
+		if err != nil || !strings.Contains(made.ErrMessage, "counts as 104857600") {
+			t.Errorf("%v, %q", err, made.ErrMessage)
+		}
+	})
 }
 
 func TestSettings_TransactionalIDsExpireSoonerWithoutARestart(t *testing.T) {

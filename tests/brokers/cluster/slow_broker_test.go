@@ -3,14 +3,12 @@ package cluster_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/brokertest"
@@ -109,20 +107,6 @@ func TestSlowBroker_StaysAsTheOnlyCopyInAnotherRack(t *testing.T) {
 			wantRoles(f, c, f.Brokers[2], 0, inSync)
 		})
 	}
-}
-
-func TestSlowBroker_IsOnlyReportedBeforeTheUpgrade(t *testing.T) {
-	withDiskFaultRig(t, func(f *brokertest.Cluster) { f.Brokers[0].Level = meta.LevelUndelete },
-		func(t *testing.T, f *brokertest.Cluster, c *kgo.Client) {
-			f.Brokers[2].SlowDisk(200 * time.Millisecond)
-			<-time.After(20 * time.Second)
-			wantRoles(f, c, f.Brokers[2], 1, 3)
-			f.WantPage(f.Brokers[brokertest.ActiveOfThreeVoters(t, f)-1], "/v1/status", 200, `"slow-before-upgrade"`)
-			if err := (fixture.ScalingCluster{Cluster: f, Admin: c}).Intend(wire.IntentDemote, 3); !strings.Contains(fmt.Sprint(err),
-				"cluster upgrade") {
-				t.Errorf("demote: %v", err)
-			}
-		})
 }
 
 // During a rolling restart under load, each broker stops as soon as the previous broker is ready. The ISR must

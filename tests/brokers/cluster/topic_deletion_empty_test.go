@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 )
@@ -85,27 +84,6 @@ func TestEmptyTopics_NotOnTheWordOfANewDisk(t *testing.T) {
 		b.Env = f.World.Host(b.Host, 50)
 		f.StartAll()
 		wantEmpty(f, "with a new disk")
-	})
-}
-
-func TestEmptyTopics_WaitForTheUpgrade(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 3613})
-		old := f.Brokers[2]
-		old.Level = meta.LevelEmptyTopics - 1
-		f.StartAll()
-		c := f.Client()
-		f.CreateTopic(c, "reply", 1, 3)
-		brokertest.SoftDelete(t, c, "reply")
-		wantEmpty(f, "in a mixed cluster")
-		f.Must(old.Stop())
-		old.Level = meta.FeatureLevelMax
-		f.StartAll()
-		wantEmpty(f, "before the upgrade is finalised")
-		if refusal := f.Finalize(c); refusal != "" {
-			t.Fatalf("finalise: %s", refusal)
-		}
-		wantEmpty(f, "after the upgrade", "reply")
 	})
 }
 

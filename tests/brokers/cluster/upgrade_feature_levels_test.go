@@ -13,7 +13,7 @@ import (
 
 // A new cluster must start at the newest feature level that all its initial brokers support.
 func TestLevels_OfFounders(t *testing.T) {
-	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
+	const old, newest = meta.MinServingLevel, meta.FeatureLevelMax
 	for i, known := range [][]meta.FeatureLevel{
 		{newest}, {newest, newest}, {newest, newest, newest}, {old, newest, newest}, {newest, newest, old},
 	} {
@@ -45,7 +45,7 @@ func TestLevels_OfFounders(t *testing.T) {
 // While records are written, the brokers are upgraded one by one, downgraded, and upgraded again. Only then is the
 // new feature level finalized, after which the older version must be refused.
 func TestLevels_UpgradeWithAWayBack(t *testing.T) {
-	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
+	const old, newest = meta.MinServingLevel, meta.FeatureLevelMax
 	brokertest.BusyBubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 810})
 		for _, b := range f.Brokers {

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/tests/harness/brokertest"
 )
@@ -21,7 +20,7 @@ func restartWith(f *brokertest.Cluster, c *kgo.Client, boxes []*brokertest.Broke
 		if err := b.Stop(); err != nil {
 			f.T.Error(err)
 		}
-		b.Settings, b.Level = nil, 0
+		b.Settings = nil
 		for i := 0; i < len(lines); i += 2 {
 			b.Settings = append(b.Settings, brokertest.Setting(lines[i], lines[i+1]))
 		}
@@ -55,27 +54,17 @@ func retentionOn(f *brokertest.Cluster, c *kgo.Client) (values []string) {
 	return values
 }
 
-// The only broker with unlimited retention is down while the upgrade is finalized, and later loses its config file.
-// No record may be deleted.
-func TestPolicy_FinalisingDeletesNothingThatABrokerKept(t *testing.T) {
+// The only broker with unlimited retention loses its config file. No record may be deleted.
+func TestPolicy_DeletesNothingThatABrokerKept(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 3, Seed: 3001, AdminListeners: true,
 			Settings: []string{"log.retention.check.interval.ms", "1000"}})
-		for _, b := range f.Brokers {
-			b.Level = meta.LevelCompaction
-		}
 		f.StartAll()
 		c := f.Client()
 		f.CreateTopic(c, "t", 1, 3)
-		retaining, others := f.Brokers[2], f.Brokers[:2]
+		others := f.Brokers[:2]
 		restartWith(f, c, others, config.RetentionMsKey, "1000")
 		restartWith(f, c, f.Brokers[2:], "log.retention.hours", "-1")
-		if err := retaining.Stop(); err != nil {
-			t.Error(err)
-		}
-		if said := f.Finalize(c); said != "" {
-			t.Fatal(said)
-		}
 		f.Produce(c, "t", 0, 0, 10)
 		wantKept := func(when, says string) {
 			t.Helper()
@@ -86,8 +75,6 @@ func TestPolicy_FinalisingDeletesNothingThatABrokerKept(t *testing.T) {
 				t.Errorf("%s: health does not say %q: %s", when, says, body)
 			}
 		}
-		wantKept("before broker 3 has stated", "what the file of broker 3 keeps")
-		f.StartAll()
 		wantKept("with files that differ", "1000 on brokers 1, 2; -1 on broker 3. In force is -1, as on broker 3")
 		restartWith(f, c, f.Brokers[2:])
 		wantKept("after broker 3 has lost its file", "In force is -1, the stored default")
