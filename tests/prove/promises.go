@@ -183,7 +183,7 @@ var promises = []promise{
 	},
 	{
 		name: "upgrade", minutes: 3,
-		claim: "During a rolling upgrade from 0.6.0 and its rollback, no write to a plain or tiered topic fails or is lost. " +
+		claim: "During a rolling upgrade from 0.7.0 and its rollback, no write to a plain or tiered topic fails or is lost. " +
 			"Committed offsets and a compacted topic stay correct.",
 		parts: []part{{suite: "production", tests: "TestUpgradeInProduction", rounds: 2,
 			show: sums(lostWrites + " in {rounds} restarts into the other version")}},

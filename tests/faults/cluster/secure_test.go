@@ -24,7 +24,7 @@ import (
 func TestClosingAnOpenCluster(t *testing.T) {
 	t.Parallel()
 	w := &securing{T: t, binary: rig.Binary(t), ledger: rig.NewLedger()}
-	w.c = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Target: rig.DefaultTarget(t), Binary: rig.BinaryOf(t, rig.BeforeReleases)})
+	w.c = cluster.Run(t, cluster.Options{Dir: rig.TempDir(t), Target: rig.DefaultTarget(t), Binary: rig.BinaryOf(t, rig.LastRelease)})
 	defer w.c.End()
 	w.must(w.c.CreateTopics(cluster.Topics()...))
 	seed := rig.Seed(t)

@@ -33,7 +33,7 @@ func (r *Run) audit() error {
 		last, offset := w.newest()
 		var p cluster.Partition
 		held := map[*cluster.Node]replicaContents{}
-		err := r.cluster.Await(r.Timeout, func(ctx context.Context) (err error) {
+		err := r.cluster.Await(serveLimit, func(ctx context.Context) (err error) {
 			clear(held)
 			if p, err = r.cluster.Partition(ctx, w.TopicPartition); err != nil {
 				return err

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -43,9 +42,6 @@ type Campaign struct {
 	Actions    []Action // Actions are each run once in random order, and then reshuffled and repeated.
 	Rounds     int
 	Deadline   time.Time // Deadline stops the campaign between two rounds. Zero means no deadline.
-	// Timeout is the time within which a healthy cluster must serve requests. Zero means one minute, or longer in a
-	// small run.
-	Timeout time.Duration
 }
 
 // Action is an operator action or an external fault. When it returns, every broker is running again.
@@ -72,12 +68,15 @@ type Run struct {
 	settings model.Settings
 	commit   commit
 	outcome  Outcome
+
+	isFinalised bool // The upgrade from Before has been finalised.
 }
 
 // These timeouts are generous, and only guard against hangs.
 var (
 	healthLimit = rig.Limit(2 * time.Minute)
 	stopLimit   = rig.Limit(time.Minute)
+	serveLimit  = rig.Limit(time.Minute) // A healthy cluster must serve requests within this time.
 )
 
 const (
@@ -101,7 +100,6 @@ var topics = []rig.Topic{
 // Go runs the campaign until it is complete or a check fails.
 func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 	r := &Run{Campaign: c, tb: tb, rng: rand.New(rand.NewPCG(c.Seed, 0x6f70)), outcome: Outcome{Actions: map[string]int{}}}
-	r.Timeout = cmp.Or(r.Timeout, rig.Limit(time.Minute))
 	err := r.begin()
 	if r.load != nil {
 		defer r.load.stop()
@@ -114,7 +112,7 @@ func (c Campaign) Go(tb testing.TB) (Outcome, error) {
 		err = r.round(c.Actions[due[0]])
 		due = due[1:]
 	}
-	if err == nil && !r.settings.IsFinal() {
+	if err == nil && c.Before != "" && !r.isFinalised {
 		err = r.round(FinaliseLevel)
 	}
 	if r.load != nil {
@@ -146,10 +144,11 @@ func (r *Run) begin() error {
 		maps.Copy(r.settings.Topics[t.Name], t.Configs)
 	}
 	r.load = startLoad(r.tb, r.cluster.Addr())
-	if r.Before == "" {
-		r.settings.Finalise()
-	} else if err := r.upgradeAll(); err != nil {
-		return err
+	r.settings.Finalise()
+	if r.Before != "" {
+		if err := r.upgradeAll(); err != nil {
+			return err
+		}
 	}
 	if err := r.cluster.WaitVoters(healthLimit); err != nil {
 		return err
@@ -195,28 +194,18 @@ func (r *Run) check() error {
 
 // awaitHealth waits until `cluster health` exits with 0.
 func (r *Run) awaitHealth() error {
-	_, err := r.awaitHealthOr("")
-	return err
-}
-
-// awaitHealthOr is like awaitHealth, but also returns, with `said` true, when the output of a failing health check
-// contains `advice`. An empty `advice` never matches.
-func (r *Run) awaitHealthOr(advice string) (said bool, err error) {
 	for deadline := time.Now().Add(healthLimit); ; {
 		out, err := r.Tool("cluster", "health", "--wait", "5s")
 		for _, n := range r.members() {
 			if !n.Alive() {
-				return false, fmt.Errorf("%w: broker %d\n%s", ErrBrokerExited, n.ID, n.Process().Tail(2000))
+				return fmt.Errorf("%w: broker %d\n%s", ErrBrokerExited, n.ID, n.Process().Tail(2000))
 			}
 		}
 		if err == nil {
-			return false, nil
-		}
-		if advice != "" && strings.Contains(out, advice) {
-			return true, nil
+			return nil
 		}
 		if time.Now().After(deadline) {
-			return false, fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealthy, healthLimit, out, r.cluster.Tails(1500))
+			return fmt.Errorf("%w within %s:\n%s\n%s", ErrNeverHealthy, healthLimit, out, r.cluster.Tails(1500))
 		}
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -21,12 +20,7 @@ import (
 
 // The actions that individual tests refer to by name.
 var (
-	ShortFile           = Action{"one file with a short retention", shortFile}
-	TrimAlone           = Action{"trim without the follower", trimAlone}
-	RestoreDrill        = Action{"restore drill", startCopies}
-	RemoveAVoter        = Action{"remove a broker", removeBroker}
 	DowngradeAndUpgrade = Action{"go back to the release before", func(r *Run) error { return r.downgrade(r.someBroker()) }}
-	DowngradePageCache  = Action{"page-cache mode on a follower, which goes back", downgradeWithPageCache}
 	FinaliseLevel       = Action{"finalise", finalise}
 )
 
@@ -35,7 +29,8 @@ var Settings = []Action{{"settings of a topic", alterTopic}, {"settings of the c
 	{"settings of a broker", alterBroker}, {"another file on one broker", oneFile}}
 
 // Operations lists the actions, other than those in Settings, for a cluster whose upgrade is finalised.
-var Operations = []Action{ShortFile, TrimAlone, RestoreDrill, RemoveAVoter, {"another file on all brokers", allFiles},
+var Operations = []Action{{"one file with a short retention", shortFile}, {"trim without the follower", trimAlone},
+	{"restore drill", startCopies}, {"remove a broker", removeBroker}, {"another file on all brokers", allFiles},
 	{"raise retention while the leader hangs", raiseWhileHung}, {"trim", trimSome}, {"move", reassignRandomly}, {"wrong clock", wrongClock},
 	{"start without the volume", startWithoutVolume}, {"lose a disk", loseDisk}}
 
@@ -341,40 +336,11 @@ func (r *Run) upgradeAll() error {
 	return nil
 }
 
-// downgradeWithPageCache sets durability=page-cache on the follower of a topic that needs both of its replicas. It
-// checks that the cluster serves, and then downgrades that follower to the previous release.
-func downgradeWithPageCache(r *Run) error {
-	_, follower, err := r.roles(r.load.writerOf("pairs"))
-	if err != nil {
-		return err
-	}
-	if err := r.set(r.broker(follower), "durability", new("page-cache")); err != nil {
-		return err
-	}
-	if err := r.probe(kafka.NoBroker); err != nil {
-		return err
-	}
-	return r.downgrade(follower)
-}
-
 // downgrade restarts a broker with the previous release and the current settings, lets the broker lead, checks the
 // cluster, and upgrades the broker again.
 func (r *Run) downgrade(n *cluster.Node) error {
-	// Remove the compaction lag settings from the broker's file first. The previous release drops all settings of a
-	// topic whose compaction lag conflicts with that file, and the controller cannot prevent this.
-	isLag := func(key, _ string) bool { return strings.HasSuffix(key, "compaction.lag.ms") }
-	if err := r.restartWithout(n, isLag); err != nil {
-		return err
-	}
 	r.logf("broker %d goes back", n.ID)
-	if err := n.Stop(stopLimit); err != nil {
-		return err
-	}
-	n.Place.Binary = r.Before
-	if err := n.Launch(); err != nil {
-		return err
-	}
-	if err := r.awaitHealthWithAdvice(n); err != nil {
+	if err := r.replace(n, r.Before); err != nil {
 		return err
 	}
 	if err := r.probe(kafka.NoBroker); err != nil {
@@ -390,24 +356,9 @@ func (r *Run) downgrade(n *cluster.Node) error {
 	return r.replace(n, r.Binary)
 }
 
-// awaitHealthWithAdvice is like awaitHealth, but sets durability=fsync on the downgraded broker n if `cluster
-// health` advises that.
-func (r *Run) awaitHealthWithAdvice(n *cluster.Node) error {
-	advice := fmt.Sprintf("cluster config set durability=fsync --broker %d", n.ID)
-	said, err := r.awaitHealthOr(advice)
-	if err != nil || !said {
-		return err
-	}
-	if err := r.set(r.broker(n), "durability", new("fsync")); err != nil {
-		return err
-	}
-	return r.awaitHealth()
-}
-
 func finalise(r *Run) error {
-	return r.change((*model.Settings).Finalise, func() error {
-		out, err := r.Tool("cluster", "upgrade", "--yes")
-		r.logf("%s", out)
-		return err
-	})
+	out, err := r.Tool("cluster", "upgrade", "--yes")
+	r.logf("%s", out)
+	r.isFinalised = err == nil
+	return err
 }

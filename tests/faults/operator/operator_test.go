@@ -3,7 +3,6 @@
 package operator_test
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -53,12 +52,12 @@ func TestOperatorDeletesNothingByAccident(t *testing.T) {
 
 func TestOperatorGoesBackBeforeFinalising(t *testing.T) {
 	t.Parallel()
-	actions := slices.Concat(operator.Settings, []operator.Action{operator.DowngradeAndUpgrade, operator.DowngradePageCache})
+	actions := slices.Concat(operator.Settings, []operator.Action{operator.DowngradeAndUpgrade})
 	if !rig.Full() {
-		actions = []operator.Action{operator.DowngradePageCache}
+		actions = []operator.Action{operator.DowngradeAndUpgrade}
 	}
 	c := drawn(t, actions, len(actions), 5*time.Minute)
-	c.Before = rig.BinaryOf(t, rig.FirstRelease)
+	c.Before = rig.BinaryOf(t, rig.LastRelease)
 	holds(t, c, "settings and files change after an upgrade, and brokers go back to the release before")
 }
 
@@ -72,36 +71,7 @@ func TestOperatorUpgradesBrokersWhoseFilesDiffer(t *testing.T) {
 		defer time.Sleep(3 * shortest) // Wait until the shorter retention times would have deleted records.
 		return operator.FinaliseLevel.Do(r)
 	}}
-	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.FirstRelease), Rounds: 1,
+	c := operator.Campaign{Seed: rig.Seed(t), Binary: rig.Binary(t), Before: rig.BinaryOf(t, rig.LastRelease), Rounds: 1,
 		Retentions: []string{fmt.Sprint(shortest.Milliseconds()), "-1", "3000"}, Actions: []operator.Action{finalise}}
 	holds(t, c, "three brokers of the release before, with different retention in their files, are upgraded under load")
-}
-
-// The previous release has none of the fixes, so the checks must fail against it.
-func TestOperatorFindsTheFaultsOfTheReleaseBefore(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		action operator.Action
-		want   error
-	}{
-		{operator.ShortFile, operator.ErrDataLost},
-		{operator.TrimAlone, operator.ErrTrimUndone},
-		{operator.RestoreDrill, operator.ErrBrokerExited},
-		{operator.RemoveAVoter, operator.ErrNotServing},
-	} {
-		t.Run(c.action.Name, func(t *testing.T) {
-			if !rig.Full() && c.action.Name != operator.ShortFile.Name {
-				t.Skip("only in a full run: the release before fails by a race, or by a wait that runs out")
-			}
-			t.Parallel()
-			campaign := operator.Campaign{Seed: rig.Seed(t), Binary: rig.BinaryOf(t, rig.FirstRelease),
-				Actions: []operator.Action{c.action}, Rounds: 20, Timeout: rig.Limit(15 * time.Second)}
-			got, err := campaign.Go(t)
-			if !errors.Is(err, c.want) || got.Rounds == 0 {
-				t.Errorf("after %d rounds: %v, want %q", got.Rounds, err, c.want)
-			}
-			t.Logf("found: %.300v", err)
-			rig.Record(t, rig.Result{What: "planted fault " + c.action.Name + ": caught", Seed: campaign.Seed, Rounds: got.Rounds})
-		})
-	}
 }

@@ -51,13 +51,13 @@ func (r *Run) probe(down kafka.BrokerID) error {
 		begun[w] = w.written()
 	}
 	for _, w := range r.load.writers {
-		err := r.cluster.Await(r.Timeout, func(ctx context.Context) error { return r.serves(ctx, w, begun[w], down) })
+		err := r.cluster.Await(serveLimit, func(ctx context.Context) error { return r.serves(ctx, w, begun[w], down) })
 		if err != nil {
 			return fmt.Errorf("%w: %s: %w", ErrNotServing, w.TopicPartition, err)
 		}
 	}
 	var read int64
-	err := r.retryAdmin(r.Timeout, func(ctx context.Context, admin *kadm.Client) (err error) {
+	err := r.retryAdmin(serveLimit, func(ctx context.Context, admin *kadm.Client) (err error) {
 		read, err = r.probeCommit(ctx, admin, down)
 		return err
 	})

@@ -21,7 +21,7 @@ import (
 // ApiVersions 5 names the broker that a client means to reach. A command with the broker secret dials the local broker
 // in place of the others, and the console reaches them through the brokers' own connections.
 func TestSecretAndConsoleWorkOnEveryHost(t *testing.T) {
-	binaries := []string{rig.Binary(t), rig.BinaryOf(t, rig.BeforeBrokerTLS)}
+	binaries := []string{rig.Binary(t), rig.BinaryOf(t, rig.LastRelease)}
 	production.Run(t, production.Options{DiskMiB: 256}, func(c *production.Cluster) {
 		password := filepath.Join(t.TempDir(), "password")
 		must(t, os.WriteFile(password, []byte(c.App.Password), 0o600))

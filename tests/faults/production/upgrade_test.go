@@ -26,10 +26,10 @@ import (
 var table = rig.Topic{Name: "app-table", Partitions: 3, Replicas: 3, Configs: map[string]string{
 	"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0.01"}}
 
-// The brokers of release 0.6.0 are upgraded one by one under load, and rolled back. A full run does that three times.
+// The brokers of the last release are upgraded one by one under load, and rolled back. A full run does that three times.
 // After each restart every broker leads partitions, so each version replicates from the other.
 func TestUpgradeInProduction(t *testing.T) {
-	released := rig.BinaryOf(t, rig.SchemaChecksRelease)
+	released := rig.BinaryOf(t, rig.LastRelease)
 	o := production.Options{RoundTrip: production.BetweenZones, Binary: released, DiskMiB: 1024,
 		Set: []string{"log.cleaner.backoff.ms=1000"}}
 	production.Run(t, o, func(c *production.Cluster) {
@@ -62,7 +62,7 @@ func TestUpgradeInProduction(t *testing.T) {
 		}
 		commits := stopCommits()
 		checkTable(t, updates)
-		result := audit(t, c, load, ledger, topics).Result("release 0.6.0 is upgraded and rolled back under load", seed)
+		result := audit(t, c, load, ledger, topics).Result("the last release is upgraded and rolled back under load", seed)
 		result.Rounds, result.Seconds = restarts, time.Since(began).Seconds()
 		result.Figures = fmt.Sprintf("also %d writes to a compacted topic and %d offset commits", updates.Acks(), commits)
 		rig.Record(t, result)

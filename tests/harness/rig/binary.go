@@ -81,7 +81,7 @@ func FaultyBinary(tb testing.TB) string {
 // The versions that clusters run when they meet the one under test: the first release, and the last.
 const (
 	FirstRelease = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3" // 0.1.0
-	LastRelease  = "81881c7763a5244a940a45f9dcb965252f95a728" // 0.7.0
+	LastRelease  = "5dd1c79deed5c4673594af8eb690a884a6f6fdb8" // 0.7.0
 )
 
 // BeforeReleases is a build without a version number, the last one whose newest feature level is 3.
