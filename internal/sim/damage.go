@@ -12,7 +12,7 @@ import (
 
 // tellDamage tells the controller which replicas here have lost records, or do not open.
 func (n *node) tellDamage() {
-	report := n.damage.Report(n.quorum.Image())
+	report := n.damage.Report()
 	if report.Count() == 0 || n.epoch < 0 || n.telling {
 		return
 	}
@@ -38,7 +38,7 @@ func (n *node) noteMissed(p *partition.Partition, below kafka.Offset) {
 
 // isTold reports whether the controller knows of all damage here.
 func (n *node) isTold() bool {
-	return n.damage.Report(n.quorum.Image()).Count() == 0
+	return n.damage.Report().Count() == 0
 }
 
 // findLeaders looks whether the leaders of replicas that are to be made anew have their logs.

@@ -28,7 +28,7 @@ func (n *node) reportDefaults() {
 		return
 	}
 	n.stating = true
-	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: policy.FileValues(n.file, image)}
+	command := controller.StateDefaults{Broker: n.id, Epoch: n.epoch, Values: n.file.StaticPolicy()}
 	n.submit(command, func(controller.Reply, error) { n.stating = false })
 }
 
@@ -47,14 +47,13 @@ func (n *node) policyOf(image *meta.Image, all *config.Broker, t *meta.Topic) co
 type settingsCache struct {
 	defaults policy.Defaults
 	dynamic  [2]map[string]string
-	level    meta.FeatureLevel
 	settings *config.Broker
 }
 
 func (c *settingsCache) at(n *node, image *meta.Image) *config.Broker {
 	now := settingsCache{policy.Read(image),
 		[2]map[string]string{image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(n.id))},
-		image.FeatureLevel(), c.settings}
+		c.settings}
 	if !reflect.DeepEqual(*c, now) {
 		now.settings = policy.Settings(n.file, n.id, image)
 		*c = now

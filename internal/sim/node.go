@@ -206,8 +206,6 @@ func (n *node) openDir() error {
 	}
 	n.dir, err = datadir.Open(o)
 	if err == nil {
-		n.dir.AllowReplacing()
-		n.dir.AllowChecksums()
 		n.gate = &gate{Dir: n.dir, n: n}
 		n.fills, n.cramped = partition.NewDiskFills(n.diskSpace(), func() int { return n.file.Growth.GroupsFill }), lowSpaceSet{}
 		n.fetcher = n.newFetcher()

@@ -95,7 +95,7 @@ func (n *node) noteCached(id kafka.TopicIDPartition, settings *config.Topic) *co
 
 // forgetCached takes the partitions off the list whose records are all synced again.
 func (n *node) forgetCached() {
-	untold := n.damage.Report(n.quorum.Image()).Replicas
+	untold := n.damage.Report().Replicas
 	_ = n.dir.ForgetCached(func(id kafka.TopicIDPartition) bool { // otherwise later
 		r := n.replicas[id]
 		return r != nil && !r.p.IsCached() && !slices.Contains(untold, id)

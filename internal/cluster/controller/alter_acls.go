@@ -52,9 +52,6 @@ func (c AlterACLs) check() error {
 }
 
 func (c AlterACLs) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelSecurity, "an ACL"); err != nil {
-		return Reply{}, err
-	}
 	if err := c.check(); err != nil {
 		return Reply{}, err
 	}
@@ -109,15 +106,6 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 	}
 	if why := r.WhyUnmatchable(); why != "" {
 		return refuse(kafka.ErrInvalidRequest, "the ACL could match no request: %s", why)
-	}
-	if access.IsGroup(r.Principal) {
-		return d.needLevel(meta.LevelGroupACLs, "an ACL for a group of users")
-	}
-	if r.IsForSubjects() { // An older broker that leads __schemas would ignore the ACL, even a DENY.
-		return d.needLevel(meta.LevelGuards, "an ACL for a subject")
-	}
-	if r.IsForNetwork() {
-		return d.needLevel(meta.LevelDeletion, "an ACL for a network")
 	}
 	return nil
 }

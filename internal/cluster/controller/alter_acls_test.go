@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -20,7 +19,7 @@ func reads(topic string, who kafka.Principal) access.Rule {
 
 // Each invalid ACL in a request is rejected with its own reason, and the valid ones are added.
 func TestAlterACLs_EachRuleByItself(t *testing.T) {
-	w := levelled(t, meta.LevelSecurity, meta.FeatureLevelMax)
+	w := newWorld(t, 1)
 	with := func(change func(*access.Rule)) access.Rule {
 		r := reads("t", "User:a")
 		change(&r)
@@ -67,7 +66,7 @@ func TestAlterACLs_EachRuleByItself(t *testing.T) {
 // Any number of ACLs that match a filter can be removed over several commands, and each reply lists the ACLs that
 // it removed.
 func TestAlterACLs_ManyAreRemovedInSteps(t *testing.T) {
-	w := levelled(t, meta.LevelSecurity, meta.FeatureLevelMax)
+	w := newWorld(t, 1)
 	const many = 2*controller.ACLStep + 7
 	for n := 0; n < many; n += controller.ACLStep {
 		var command controller.AlterACLs
@@ -93,23 +92,20 @@ func TestAlterACLs_ManyAreRemovedInSteps(t *testing.T) {
 	}
 }
 
-// A whole command is rejected if older brokers could not read the resulting metadata, or if it would keep the
-// controller busy for too long.
+// A whole command is rejected if it would keep the controller busy for too long.
 func TestAlterACLs_Bounds(t *testing.T) {
 	scans := func(n int) controller.AlterACLs {
 		return controller.AlterACLs{Remove: slices.Repeat([]access.Filter{access.Everything()}, n)}
 	}
 	for name, c := range map[string]struct {
-		level   meta.FeatureLevel
 		command controller.AlterACLs
 		want    string
 	}{
-		"not finalised":   {meta.LevelRemade, controller.AlterACLs{Add: []access.Rule{reads("t", "User:a")}}, "holdfast cluster upgrade"},
-		"too many rules":  {meta.LevelSecurity, controller.AlterACLs{Add: make([]access.Rule, controller.ACLStep+1)}, "at most"},
-		"too many scans":  {meta.LevelSecurity, scans(controller.ACLBroadStep + 1), "at most"},
-		"as many as well": {meta.LevelSecurity, scans(controller.ACLBroadStep), ""},
+		"too many rules":  {controller.AlterACLs{Add: make([]access.Rule, controller.ACLStep+1)}, "at most"},
+		"too many scans":  {scans(controller.ACLBroadStep + 1), "at most"},
+		"as many as well": {scans(controller.ACLBroadStep), ""},
 	} {
-		w := levelled(t, c.level, meta.FeatureLevelMax)
+		w := newWorld(t, 1)
 		_, err := w.do(c.command)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

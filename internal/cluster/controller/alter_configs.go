@@ -89,7 +89,6 @@ func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings
 		kept = d.keepUnnamed(r.Resource, before, after)
 	}
 	if r.Resource.Type == meta.ResourceTopic {
-		d.dropUnstoredDefaults(after)
 		removed := c.removedAfter(d, d.image.TopicByName(r.Resource.Name), r, after)
 		return kept, d.alterTopic(r.Resource, before, after, removed)
 	}
@@ -313,9 +312,6 @@ func (d *decision) checkVoters(r meta.Resource, settings map[string]string) *Err
 	named := config.Voters(settings)
 	if len(named) == 0 {
 		return nil
-	}
-	if err := d.needLevel(meta.LevelRoles, config.VotersKey); err != nil {
-		return err
 	}
 	for _, id := range named {
 		b := d.image.Broker(id)

@@ -66,9 +66,6 @@ type UserResult struct {
 }
 
 func (c AlterCredentials) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelSecurity, "a user's password"); err != nil {
-		return Reply{}, err
-	}
 	if n := len(c.Set) + len(c.Delete); n > CredentialStep {
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "%d changes of users in one request, at most %d", n, CredentialStep)
 	}

@@ -96,11 +96,6 @@ func TestAlterCredentials_Bounds(t *testing.T) {
 	if _, err := w.do(many); err == nil || !strings.Contains(err.Error(), "at most") {
 		t.Errorf("%d at once: %v", len(many.Set), err)
 	}
-	w = levelled(t, meta.LevelRemade, meta.FeatureLevelMax)
-	_, err := w.do(controller.AlterCredentials{Set: many.Set[:1]})
-	if err == nil || !strings.Contains(err.Error(), "holdfast cluster upgrade") {
-		t.Errorf("below the feature level: %v", err)
-	}
 }
 
 // Formatting a command, the metadata image or a decoding error never reveals a SCRAM salt or key.

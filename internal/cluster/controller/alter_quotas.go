@@ -42,9 +42,6 @@ type QuotaResult struct {
 }
 
 func (c AlterQuotas) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelQuotas, "a quota"); err != nil {
-		return Reply{}, err
-	}
 	values, times := 0, map[quota.Entity]int{}
 	for _, x := range c.Entities {
 		values += len(x.Values)

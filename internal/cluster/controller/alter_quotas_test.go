@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/quota"
 )
@@ -75,10 +74,5 @@ func TestAlterQuotas_Bounds(t *testing.T) {
 	}
 	if _, err := newWorld(t, 1).do(many); err == nil || !strings.Contains(err.Error(), "at most") {
 		t.Errorf("%d at once: %v", len(many.Entities), err)
-	}
-	w := levelled(t, meta.LevelReplacement, meta.FeatureLevelMax)
-	_, err := w.do(controller.AlterQuotas{Entities: many.Entities[:1]})
-	if err == nil || !strings.Contains(err.Error(), "holdfast cluster upgrade") {
-		t.Errorf("below the feature level: %v", err)
 	}
 }

@@ -99,9 +99,6 @@ func (d *decision) ownedArchive(c Claim, items int) (*meta.Archive, *Error) {
 }
 
 func (c TakeArchive) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelArchive, "an archive"); err != nil {
-		return Reply{}, err
-	}
 	var had Claim
 	if a := d.image.Archive(); a != nil {
 		had = ClaimOf(a)

@@ -86,11 +86,6 @@ func TestTakeArchive(t *testing.T) {
 	if w.image.Manifest(m.ID) != nil || len(w.image.Points()) > 0 || w.nextManifest().Version <= m.Version || w.horizonAt(9999) != 0 {
 		t.Errorf("the new generation goes on from the old one:\n%s", w.image)
 	}
-
-	old := &world{t: t, image: meta.Empty(), config: defaults}
-	old.apply(controller.Found(kafka.ClusterID{1}, meta.LevelArchive-1))
-	old.refusesWith("feature level", controller.TakeArchive{Claim: firstClaim})
-	old.refusesWith("feature level", controller.BeginRestore{})
 }
 
 func TestArchive_OnlyItsOwnerChangesIt(t *testing.T) {

@@ -37,9 +37,6 @@ type ReplaceLeaders struct {
 }
 
 func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelReach, "a note of broken links"); err != nil {
-		return Reply{}, err
-	}
 	pairs := slices.DeleteFunc(reach.Broken{}.With(c.Pairs...), func(p reach.Pair) bool {
 		return p.Low >= p.High || d.image.Broker(p.Low) == nil || d.image.Broker(p.High) == nil
 	})

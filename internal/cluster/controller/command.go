@@ -49,7 +49,7 @@ type Setting struct {
 type DeleteTopics struct {
 	Topics []TopicRef      `json:"Topics"`
 	By     kafka.Principal `json:"By,omitzero"` // see WithPrincipal
-	// Now keeps nothing. At is the cluster's time; 0: the controller's own. Both are set from LevelUndelete on.
+	// Now keeps nothing. At is the cluster's time; 0: the controller's own.
 	Now bool            `json:"Now,omitzero"`
 	At  kafka.Timestamp `json:"At,omitzero"`
 }
@@ -83,7 +83,7 @@ type AlterConfigs struct {
 	Replace      bool            `json:"Replace"`
 	ValidateOnly bool            `json:"ValidateOnly"`
 	By           kafka.Principal `json:"By,omitzero"` // see WithPrincipal
-	// At is the cluster time, from meta.LevelRemovedSettings on. If it is 0, the controller uses its own clock.
+	// At is the cluster time. If it is 0, the controller uses its own clock.
 	At kafka.Timestamp `json:"At,omitzero"`
 }
 

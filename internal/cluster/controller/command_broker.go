@@ -28,11 +28,9 @@ type RegisterBroker struct {
 	// but the epoch of the last registration is an unclean stop. (KIP-966)
 	PreviousEpoch kafka.BrokerEpoch `json:"PreviousEpoch"`
 	// CacheKept says of a stop that was none in order that nothing but the process has
-	// ended: what it had left to the page cache is all there, and synced. It counts
-	// from LevelRemade on, and older controllers refuse it.
+	// ended: what it had left to the page cache is all there, and synced.
 	CacheKept bool `json:"CacheKept,omitzero"`
-	// Features is the newest feature level that the broker's program knows; 0 is
-	// the first one.
+	// Features is the newest feature level that the broker's program knows.
 	Features meta.FeatureLevel `json:"Features"`
 	Role     kafka.Role        `json:"Role,omitzero"`
 	Arrival  Arrival           `json:"-"`
@@ -93,9 +91,8 @@ type ReportLost struct {
 	Broker   kafka.BrokerID           `json:"Broker"`
 	Epoch    kafka.BrokerEpoch        `json:"Epoch"`
 	Replicas []kafka.TopicIDPartition `json:"Replicas"`
-	// Damaged is named from LevelRoles on.
-	Damaged []DamagedReplica `json:"Damaged,omitzero"`
-	// Short are not marked, but put into the loss ledger. They are named from LevelDeletion on.
+	Damaged  []DamagedReplica         `json:"Damaged,omitzero"`
+	// Short are not marked, but put into the loss ledger.
 	Short []ShortReplica `json:"Short,omitzero"`
 }
 

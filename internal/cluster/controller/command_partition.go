@@ -78,8 +78,7 @@ type AlterReassignments struct {
 	Reassignments []Reassignment `json:"Reassignments"`
 	// KeepFactor refuses to change the number of replicas. (KIP-860)
 	KeepFactor bool `json:"KeepFactor"`
-	// Recovery is true if `topic recover` gives up replicas, which the floor for topics does not prevent. It is set
-	// from meta.LevelGuards on.
+	// Recovery is true if `topic recover` gives up replicas, which the floor for topics does not prevent.
 	Recovery bool `json:"Recovery,omitzero"`
 }
 
@@ -172,7 +171,7 @@ type LeaveISR struct {
 	Epoch    kafka.BrokerEpoch        `json:"Epoch"`
 	Replicas []kafka.TopicIDPartition `json:"Replicas"`
 	// Closed: their logs are not known to lack anything, and do not open. Where the broker leads, a live
-	// in-sync replica leads instead. It is set from LevelRemade on: older controllers refuse it.
+	// in-sync replica leads instead.
 	Closed bool `json:"Closed,omitzero"`
 }
 

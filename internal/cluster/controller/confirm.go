@@ -21,7 +21,7 @@ type Confirmation struct {
 	// that deletes data based on settings only needs metadata up to this offset.
 	Settings kafka.Offset `json:"Settings"`
 	// ByMajority is true if a majority of the voters acknowledged the controller after the request arrived.
-	// Controllers below feature level 9 reply without that check, even if they have been deposed.
+	// It is always set, and brokers of 0.7.0 read it.
 	ByMajority bool `json:"ByMajority"`
 }
 

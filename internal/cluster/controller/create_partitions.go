@@ -63,7 +63,7 @@ func (d *decision) growTopic(t *meta.Topic, m *MorePartitions, result *TopicResu
 		minISR = settings.EffectiveMinISR(factor)
 		result.Warning = d.replicationWarning(settings, factor)
 	}
-	if t.FirstAdded == 0 && d.image.FeatureLevel() >= meta.LevelGuards {
+	if t.FirstAdded == 0 {
 		d.emit(&meta.AddedPartitions{ID: t.ID, First: kafka.PartitionIndex(len(t.Partitions))})
 	}
 	for index := len(t.Partitions); index < m.Count; index++ {

@@ -7,18 +7,14 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-func TestCreatePartitions_RecordsTheFirstPartitionAddedAtItsLevel(t *testing.T) {
-	w := levelled(t, meta.LevelGuards-1, meta.FeatureLevelMax)
+func TestCreatePartitions_RecordsTheFirstPartitionAdded(t *testing.T) {
+	w := newWorld(t, 1)
 	w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{{Name: "a", Partitions: 1, ReplicationFactor: 1}}})
 	grow := func(count int) int {
 		w.mustDo(controller.CreatePartitions{Topics: []controller.MorePartitions{{Topic: "a", Count: count}}})
 		return int(w.image.TopicByName("a").FirstAdded)
 	}
-	if first := grow(2); first != 0 {
-		t.Errorf("below the level, the first added partition is %d", first)
-	}
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelGuards})
-	if first, later := grow(4), grow(5); first != 2 || later != 2 {
+	if first, later := grow(4), grow(5); first != 1 || later != 1 {
 		t.Errorf("the first added partition is %d, and then %d", first, later)
 	}
 }
@@ -26,7 +22,7 @@ func TestCreatePartitions_RecordsTheFirstPartitionAddedAtItsLevel(t *testing.T) 
 // After `cluster recover`, a topic has fewer replicas until brokers join. A partition that is added meanwhile must not
 // keep the low replication factor.
 func TestCreatePartitions_APartitionAddedAfterARecoveryRegrowsToo(t *testing.T) {
-	w := levelled(t, meta.FeatureLevelMax, meta.FeatureLevelMax, meta.FeatureLevelMax, meta.FeatureLevelMax)
+	w := newWorld(t, 3)
 	recovered := &meta.PartitionChange{Fields: meta.SetRegrow}
 	recovered.TopicID, recovered.PartitionEpoch, recovered.Regrow = w.placed("a", 1), 1, 3
 	w.apply([]meta.Record{recovered})

@@ -115,14 +115,13 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err := n.check(d.image, t.Name); err != nil {
 		return err
 	}
-	if err := d.checkReserved(t.Name, n.own); err != nil {
+	if err := checkReserved(t.Name, n.own); err != nil {
 		return err
 	}
 	overrides, err := overridesOf(t.Configs)
 	if err != nil {
 		return err
 	}
-	d.dropUnstoredDefaults(overrides)
 	d.pinDurability(t.Name, overrides)
 	tiering := tieringChange{name: t.Name, after: overrides, isCopy: !n.needsFloor}
 	tiering.pin(d)
@@ -159,11 +158,7 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	id = cmp.Or(n.ids[t.Name], id)
 	n.take(t.Name)
 	d.noteReused(t.Name, id)
-	record := &meta.TopicRecord{ID: id, Name: t.Name, Directory: directoryOf(d.image, t.Name, id)}
-	if d.image.FeatureLevel() >= meta.LevelRemade {
-		record.OldProducers = d.image.ProducerIDs().Next
-	}
-	d.emit(record)
+	d.emit(&meta.TopicRecord{ID: id, Name: t.Name, Directory: directoryOf(d.image, t.Name, id), OldProducers: d.image.ProducerIDs().Next})
 	place := placer{id, plan.factor, settings.EffectiveMinISR(plan.factor), config.LeaderRacks(overrides)}
 	for index := range plan.partitions {
 		d.emit(place.partition(d, index, plan.chosen(index)))

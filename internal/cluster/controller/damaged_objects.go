@@ -52,15 +52,6 @@ type NoteWalk struct {
 	At   kafka.Timestamp `json:"At"`
 }
 
-// ownedForVerify is like ownedArchive, but also requires the feature level that introduced the verification
-// records.
-func (d *decision) ownedForVerify(c Claim, items int) (*meta.Archive, *Error) {
-	if err := d.needLevel(meta.LevelSound, "reading backups back"); err != nil {
-		return nil, err
-	}
-	return d.ownedArchive(c, items)
-}
-
 // mayList reports whether manifest m is still in use and may list an object that was uploaded for manifest version
 // `made`.
 func mayList(m *meta.Manifest, made int64) bool {
@@ -68,7 +59,7 @@ func mayList(m *meta.Manifest, made int64) bool {
 }
 
 func (c NoteDamage) decide(d *decision) (Reply, error) {
-	a, err := d.ownedForVerify(c.Claim, len(c.Objects))
+	a, err := d.ownedArchive(c.Claim, len(c.Objects))
 	if err != nil {
 		return Reply{}, err
 	}
@@ -162,7 +153,7 @@ func newDamagedObject(a *meta.Archive, m *meta.Manifest, f meta.DamagedObject) *
 }
 
 func (c SettleDamage) decide(d *decision) (Reply, error) {
-	a, err := d.ownedForVerify(c.Claim, len(c.Traced)+len(c.Healed))
+	a, err := d.ownedArchive(c.Claim, len(c.Traced)+len(c.Healed))
 	if err != nil {
 		return Reply{}, err
 	}
@@ -225,7 +216,7 @@ func (d *decision) removeExpiredDamage(a *meta.Archive) {
 }
 
 func (c NoteWalk) decide(d *decision) (Reply, error) {
-	if _, err := d.ownedForVerify(c.Claim, 0); err != nil {
+	if _, err := d.ownedArchive(c.Claim, 0); err != nil {
 		return Reply{}, err
 	}
 	w := c.Walk

@@ -12,7 +12,7 @@ import (
 // log, and a registration that touches every partition of a broker, small.
 const (
 	NewPartitionsMax     = 10_000    // of one command
-	ClusterPartitionsMax = 1_000_000 // of all topics, see partitionsMax
+	ClusterPartitionsMax = 1_000_000 // of all topics
 	BrokerReplicasMax    = 200_000   // of one broker: it is fenced in one entry
 	ReplicasMax          = 100       // of one partition
 	ValueBytesMax        = 32 << 10  // of one setting

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -28,9 +27,6 @@ type NoteRetained struct {
 }
 
 func (c NoteRetained) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelFailover, "a note on retained replicas"); err != nil {
-		return Reply{}, err
-	}
 	if next := d.image.DepartureOf(c.Broker); next.Stage == meta.Leaving && next.Retains != c.Retains {
 		next.Retains = c.Retains
 		d.emit(&next)
@@ -44,9 +40,6 @@ type SetBalancing struct {
 }
 
 func (c SetBalancing) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMoves, "a balance"); err != nil {
-		return Reply{}, err
-	}
 	if c.On != d.image.IsBalancing() {
 		d.emit(&meta.Balancing{On: c.On})
 	}
@@ -54,9 +47,6 @@ func (c SetBalancing) decide(d *decision) (Reply, error) {
 }
 
 func (c MarkBrokers) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMoves, "a drain"); err != nil {
-		return Reply{}, err
-	}
 	if len(c.Brokers) == 0 || c.Stage > meta.Leaving {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "name at least one broker, and what is to become of it")
 	}

@@ -7,7 +7,6 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -207,46 +206,5 @@ func TestStartMoves_KeepsRegrow(t *testing.T) {
 	w.mustDo(w.propose("a", 1, 2))
 	if p := w.first("a"); p.Regrow != 3 || !slices.Equal(p.Replicas, []kafka.BrokerID{2}) {
 		t.Errorf("%s", p)
-	}
-}
-
-// An upgrade, in one step or two, leaves automatic replica replacement and retention of deleted topics off, unless
-// the configuration file sets them. A new cluster has both on.
-func TestUpgrade_SwitchesGrowthOff(t *testing.T) {
-	chosen, _, err := config.Load(config.Sources{File: []config.Setting{{Key: config.DeletedKeptForKey, Value: "5000"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, x := range []struct {
-		from          meta.FeatureLevel
-		steps         []meta.FeatureLevel
-		file          *config.Broker
-		replaces, has bool
-	}{
-		{meta.LevelReleased, []meta.FeatureLevel{12}, defaults, false, false},
-		{10, []meta.FeatureLevel{11, 12, 12}, defaults, false, false},
-		{10, []meta.FeatureLevel{12}, chosen, false, true},
-		{11, []meta.FeatureLevel{12}, defaults, true, false},
-		{12, []meta.FeatureLevel{12}, defaults, true, true},
-	} {
-		w := &world{t: t, image: meta.Empty(), config: x.file}
-		w.apply(controller.Found(kafka.ClusterID{1}, x.from))
-		w.join(registration(1, 1))
-		if x.from < meta.LevelMoves {
-			w.mustRefuse(mark(meta.Draining, 1), "cluster upgrade")
-			w.mustRefuse(controller.SetBalancing{On: true}, "cluster upgrade")
-			w.mustRefuse(controller.StartReassignments{}, "cluster upgrade")
-		}
-		for _, level := range x.steps {
-			w.mustDo(controller.FinalizeLevel{Level: level})
-		}
-		// A non-incremental AlterConfigs, which replaces all settings, must not enable either feature.
-		w.mustDo(controller.AlterConfigs{Replace: true, Resources: []controller.ResourceChange{{Resource: meta.ClusterResource()}}})
-		w.placed("a", 1)
-		w.mustDo(remove("a"))
-		growth := x.file.InForce(w.image.Config(meta.ClusterResource()), nil).Growth
-		if growth.ReplaceAfter >= 0 != x.replaces || w.image.TopicCount() > 0 != x.has {
-			t.Errorf("from %d by %v: %+v in\n%s", x.from, x.steps, growth, w.image)
-		}
 	}
 }

@@ -2,15 +2,12 @@ package controller
 
 import (
 	"fmt"
-	"math"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
-// MinISRStep is the maximum number of partitions that one metadata entry updates to a new default min ISR. The
-// limit applies from meta.LevelScale on.
+// MinISRStep is the maximum number of partitions that one metadata entry updates to a new default min ISR.
 const MinISRStep = 10_000
 
 // FollowUp is the command that continues a change of the default min ISR that is too large for one metadata entry.
@@ -19,9 +16,7 @@ const MinISRStep = 10_000
 type FollowUp struct{}
 
 func (FollowUp) decide(d *decision) (Reply, error) {
-	if d.image.FeatureLevel() >= meta.LevelScale {
-		d.applyDefaultMinISR(d.settings(), kafka.NoBroker)
-	}
+	d.applyDefaultMinISR(d.settings(), kafka.NoBroker)
 	return Reply{}, nil
 }
 
@@ -33,10 +28,6 @@ func (d *decision) applyDefaultMinISR(b *config.Broker, decided kafka.BrokerID) 
 		return
 	}
 	left := MinISRStep
-	// Update all partitions at once, because an older controller would not run the remaining steps.
-	if d.image.FeatureLevel() < meta.LevelScale {
-		left = math.MaxInt
-	}
 	for t, p := range d.image.OffDefaultMinISR(settings.EffectiveMinISR) {
 		if p.HasReplica(decided) {
 			continue

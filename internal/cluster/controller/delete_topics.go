@@ -43,7 +43,7 @@ func (d *decision) raiseEpochs(topics []*meta.Topic) {
 			next = max(next, p.LeaderEpoch+1)
 		}
 	}
-	if next > d.image.FirstLeaderEpoch() && d.image.FeatureLevel() >= meta.LevelRemade {
+	if next > d.image.FirstLeaderEpoch() {
 		d.emit(&meta.LeaderEpochs{Next: next})
 	}
 }
@@ -70,7 +70,7 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrUnknownTopicID, "there is no topic with id %s", ref.ID)
 	case asked[t.ID] > 1:
 		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
-	case t.Name == offsetsTopic, d.isReservedNow(t.Name):
+	case t.Name == offsetsTopic, reserved[t.Name] != "":
 		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
 	case t.Mirror.IsFailingBack():
 		return nil, refuseForFailback(t)

@@ -43,9 +43,6 @@ type NoteDeparting struct {
 }
 
 func (d *decision) checkDemotable(id kafka.BrokerID) *Error {
-	if err := d.needLevel(meta.LevelDemotion, "demoting or promoting a broker"); err != nil {
-		return err
-	}
 	switch b := d.image.Broker(id); {
 	case b == nil:
 		return refuse(kafka.ErrBrokerIDNotRegistered, "the cluster has no broker %d: `holdfast cluster info` lists its brokers", id)
@@ -67,9 +64,6 @@ func IsDemotionBlocked(image *meta.Image, id kafka.BrokerID) bool {
 
 func (c DemoteBroker) decide(d *decision) (Reply, error) {
 	if err := d.checkDemotable(c.Broker); err != nil {
-		return Reply{}, err
-	}
-	if err := d.needLevel(meta.LevelReach, "demoting a broker for its links"); err != nil && c.CutOff {
 		return Reply{}, err
 	}
 	if c.ByHand {

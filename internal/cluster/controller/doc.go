@@ -84,7 +84,7 @@
 //	placement.go         which brokers get a partition
 //	open_files.go        how many partitions the brokers can keep open
 //	alter_configs.go     AlterConfigs
-//	check_settings.go    which settings are refused, and which only below a feature level
+//	check_settings.go    which settings are refused
 //	replace_configs.go   what the old AlterConfigs request leaves as it is
 //	state_defaults.go    StateDefaults: what files say, and the stored defaults
 //	alter_acls.go        AlterACLs: access rules
@@ -100,12 +100,12 @@
 //	succession.go        when a new incarnation may replace one that is not fenced
 //	former_directories.go  data directories that a broker had before, and that may come back
 //	founders.go          brokers that are expected before they register
-//	feature_level.go     FinalizeLevel; the level that a registration brings
+//	feature_level.go     FinalizeLevel
 //	heartbeat.go         Heartbeat, FenceBroker, UnregisterBroker, ReportLost
 //	alter_isr.go         AlterISR
 //	elect_leaders.go     ElectLeaders, BalanceLeaders, RelieveLeaders
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
-//	decommission.go      MarkBrokers, NoteRetained, SetBalancing; what is off after an upgrade
+//	decommission.go      MarkBrokers, NoteRetained, SetBalancing
 //	demotion.go          DemoteBroker, PromoteBroker, NoteDeparting
 //	leader_racks.go      the topic setting leader.racks in placement and elections
 //	broken_links.go      NoteBrokenLinks, ReplaceLeaders: leaders that reach too few replicas

@@ -18,9 +18,6 @@ type EmptyTopic struct {
 }
 
 func (c MarkEmptyTopics) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelEmptyTopics, "marking deleted topics as empty"); err != nil {
-		return Reply{}, err
-	}
 	marked := map[kafka.TopicID]bool{}
 	for _, x := range c.Topics {
 		t := d.image.TopicByID(x.ID)

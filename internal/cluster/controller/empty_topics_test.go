@@ -110,14 +110,12 @@ func TestEmptyTopics_AnOutdatedReportMarksNothing(t *testing.T) {
 	}
 }
 
-func TestEmptyTopics_WaitForTheirLevel(t *testing.T) {
-	w := worldBelow(t, meta.LevelEmptyTopics-1)
+// Old releases stored a deletion without the number of its incident.
+func TestEmptyTopics_OfAnOldDeletion(t *testing.T) {
+	w := newWorld(t, 3)
 	id := w.placed("a", 1)
-	w.mustDo(remove("a"))
-	if _, err := w.do(w.allEmpty(id)); err == nil {
-		t.Error("a topic was marked below the level, want a refusal")
-	}
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelEmptyTopics})
+	deleted := meta.Lifecycle{Deleted: &meta.Deletion{At: 1000, Until: 86_401_000}}
+	w.apply([]meta.Record{&meta.TopicLifecycle{ID: id, Name: meta.WithID("a", id), Lifecycle: deleted}})
 	w.mustDo(w.allEmpty(id))
 	if !w.image.TopicByID(id).Deleted.Empty {
 		t.Error("a topic that was deleted before the upgrade is not marked, want it empty")

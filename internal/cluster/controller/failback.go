@@ -56,9 +56,6 @@ type FailbackTopic struct {
 }
 
 func (c AdvanceFailback) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelCutover, "a failback"); err != nil {
-		return Reply{}, err
-	}
 	if c.To < meta.FailingBack || c.To > meta.Reopened || c.Producer < 0 {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "phase %d with producer id %d is no step of a failback", c.To, c.Producer)
 	}

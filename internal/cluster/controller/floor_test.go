@@ -155,12 +155,8 @@ func TestFloor_HoldsAgainstTheBrokersFiles(t *testing.T) {
 	}
 }
 
-func TestFloor_IsAClusterSettingOfItsLevel(t *testing.T) {
+func TestFloor_IsAClusterSetting(t *testing.T) {
 	for _, pair := range strings.Fields(usualFloor)[:4] {
-		old := worldBelow(t, meta.LevelGuards-1)
-		if code, text := old.outcome(alterWith(meta.ClusterResource(), pair)); code != kafka.ErrUnsupportedVersion {
-			t.Errorf("%s below the level: %s: %s", pair, code, text)
-		}
 		if code, text := newWorld(t, 3).outcome(alterWith(meta.BrokerResource(1), pair)); code != kafka.ErrInvalidConfig {
 			t.Errorf("%s for one broker: %s: %s", pair, code, text)
 		}

@@ -17,7 +17,7 @@ import (
 // is not lost. If there are too many, the oldest are kept, because the real volume is the first directory that
 // disappeared.
 func (d *decision) formerDirectories(old, next *meta.Broker) (former []meta.FormerDirectory) {
-	if old == nil || d.image.FeatureLevel() < meta.LevelDeletion {
+	if old == nil {
 		return nil
 	}
 	former = slices.Clone(old.Former)

@@ -67,9 +67,8 @@ func onDisk(disk, start int) controller.RegisterBroker {
 
 // withoutVolume returns a cluster in which broker 1, the only replica of topic "a", has restarted once on an empty
 // directory.
-func withoutVolume(t *testing.T, level meta.FeatureLevel) *world {
-	w := &world{t: t, image: meta.Empty(), config: defaults}
-	w.apply(controller.Found(kafka.ClusterID{1}, level))
+func withoutVolume(t *testing.T) *world {
+	w := newWorld(t, 0)
 	w.join(onDisk(1, 5))
 	w.mustDo(create(topic("a", 1, 1)))
 	w.join(registration(2, 1))
@@ -82,15 +81,13 @@ func withoutVolume(t *testing.T, level meta.FeatureLevel) *world {
 func TestFormer_TheVolumeComesBack(t *testing.T) {
 	for _, x := range []struct {
 		name     string
-		level    meta.FeatureLevel
 		recalled bool
 		leader   kafka.BrokerID
 	}{
-		{"compared", meta.LevelDeletion, true, 1},
-		{"not recalled", meta.LevelDeletion, false, kafka.NoBroker},
-		{"below the level", meta.LevelDeletion - 1, true, kafka.NoBroker},
+		{"compared", true, 1},
+		{"not recalled", false, kafka.NoBroker},
 	} {
-		w := withoutVolume(t, x.level)
+		w := withoutVolume(t)
 		in := w.inputs()
 		in.Recalls = func(id kafka.DirectoryID) bool { return x.recalled && id == directory(1) }
 		records, _, err := controller.Decide(w.image, in, onDisk(1, 6))
@@ -109,7 +106,7 @@ func TestFormer_TheVolumeComesBack(t *testing.T) {
 }
 
 func TestFormer_AnEarlierStartOfTheVolumeIsRefused(t *testing.T) {
-	w := withoutVolume(t, meta.LevelDeletion)
+	w := withoutVolume(t)
 	for disk := 3; disk < 3+2*meta.FormerMax; disk++ { // each start of the pod gets a new empty directory
 		w.join(onDisk(disk, 1))
 		w.join(onDisk(disk, 1)) // a retry after a lost response

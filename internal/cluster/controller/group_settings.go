@@ -1,11 +1,8 @@
 package controller
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -26,9 +23,6 @@ type groupSettings struct {
 // alter validates and emits the settings changes of one group. `kept` is the warning from keepUnnamed about
 // settings that a replacement did not remove.
 func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *Error) {
-	if err := g.d.needLevel(meta.LevelTransactions, "a setting of a single group"); err != nil {
-		return "", err
-	}
 	if n := len(r.Resource.Name); n == 0 || n > GroupNameBytesMax {
 		return "", refuse(kafka.ErrInvalidRequest, "the name of a group with settings has 1 to %d bytes, not %d", GroupNameBytesMax, n)
 	}
@@ -47,9 +41,6 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 	if refusal := g.checkShareSettings(newlySet(before, after)); refusal != nil {
 		return "", refusal
 	}
-	if refusal := g.d.checkKnown(newlySet(before, after)); refusal != nil {
-		return "", refusal
-	}
 	switch had, has := len(before) > 0, len(after) > 0; {
 	case has && !had && g.count >= GroupsWithSettingsMax:
 		return "", refuse(kafka.ErrPolicyViolation, "%d groups have settings of their own, and no more may: remove those of groups "+
@@ -63,17 +54,9 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 	return kept, nil
 }
 
-// checkShareSettings runs the checks on share group settings that package config cannot run: the required feature
-// level, and the name of the dead letter topic. That topic does not have to exist yet.
+// checkShareSettings runs the checks on share group settings that package config cannot run: the name of the dead
+// letter topic. That topic does not have to exist yet.
 func (g *groupSettings) checkShareSettings(set map[string]string) *Error {
-	for _, key := range slices.Sorted(maps.Keys(set)) {
-		if err := g.d.needLevel(meta.LevelShareGroups, key); err != nil && config.IsShareGroupKey(key) {
-			return err
-		}
-		if err := g.d.needLevel(meta.LevelPauses, key); err != nil && config.IsBackoffKey(key) {
-			return err
-		}
-	}
 	name := set[config.DeadLetterTopicKey]
 	if name == "" {
 		return nil

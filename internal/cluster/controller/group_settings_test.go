@@ -84,20 +84,6 @@ func TestGroupSettings_StayApartAndSurviveASnapshot(t *testing.T) {
 	}
 }
 
-func TestGroupSettings_NeedTheirLevel(t *testing.T) {
-	w := &world{t: t, image: meta.Empty(), config: defaults}
-	w.apply(controller.Found(kafka.ClusterID{1}, meta.LevelDeletion))
-	g := meta.GroupResource("g")
-	got := outcomes(w, change(g, controller.ConfigSet, config.GroupSessionKey, "50000"))[0]
-	if !strings.Contains(got.Message, "holdfast cluster upgrade") {
-		t.Errorf("%v %q", got.Code, got.Message)
-	}
-	record := &meta.Config{Resource: g, Key: config.GroupSessionKey, Value: new("50000")}
-	if _, _, err := w.image.Apply(w.image.Offset()+1, []meta.Record{record}); err == nil {
-		t.Error("the record is applied below its level")
-	}
-}
-
 func TestGroupSettings_AreBounded(t *testing.T) {
 	w := newWorld(t, 1)
 	set := func(name string) controller.ResourceChange {
@@ -119,21 +105,14 @@ func TestGroupSettings_AreBounded(t *testing.T) {
 	}
 }
 
-func TestShareGroupSettings_NeedTheirLevel(t *testing.T) {
-	w := levelled(t, meta.LevelShareGroups-1, meta.FeatureLevelMax)
+func TestShareGroupSettings_AreAccepted(t *testing.T) {
+	w := newWorld(t, 1)
 	w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{{Name: "dlq.a", Partitions: 1, ReplicationFactor: 1}}})
 	g := meta.GroupResource("g")
 	changes := []controller.AlterConfigs{
 		change(g, controller.ConfigSet, config.ShareLockKey, "20000"), change(g, controller.ConfigSet, config.DeadLetterTopicKey, "dlq.a"),
 		change(meta.TopicResource("dlq.a"), controller.ConfigSet, config.DeadLettersKey, "true"),
 	}
-	for _, c := range changes {
-		if got := outcomes(w, c)[0]; got.Code != kafka.ErrUnsupportedVersion || !strings.Contains(got.Message, "feature level 18") {
-			t.Errorf("%+v: %v %q", c, got.Code, got.Message)
-		}
-	}
-	w.mustDo(change(g, controller.ConfigSet, config.GroupSessionKey, "50000"))
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelShareGroups})
 	for _, c := range changes {
 		w.mustDo(c)
 	}

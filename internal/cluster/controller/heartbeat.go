@@ -19,9 +19,6 @@ func (c Heartbeat) decide(d *decision) (Reply, error) {
 	result := HeartbeatResult{Fenced: b.Fenced, CaughtUp: c.Applied >= kafka.Offset(b.Epoch)}
 	switch {
 	case c.WantShutdown:
-		if refusal := d.needLevel(meta.LevelReplication, "a controlled shutdown"); refusal != nil {
-			return Reply{}, refusal
-		}
 		result.MayShutDown = d.shutDown(b)
 	case c.WantFence:
 		d.fence(b)
@@ -111,9 +108,6 @@ func (x *transition) hasOtherLive(ids []kafka.BrokerID) bool {
 }
 
 func (c UnregisterBroker) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelReplication, "the removal of a broker"); refusal != nil {
-		return Reply{}, refusal
-	}
 	b := d.image.Broker(c.Broker)
 	switch {
 	case b == nil && len(d.image.DepartureOf(c.Broker).Retired) > 0: // its decommission has removed it
@@ -141,9 +135,6 @@ func (c UnregisterBroker) decide(d *decision) (Reply, error) {
 	}
 	d.emit(&meta.RemoveBroker{ID: c.Broker})
 	d.emit(retirementRecords(d.image, b)...)
-	if level := levelExcluding(d.image, c.Broker, meta.FeatureLevelMax); level > d.image.FeatureLevel() {
-		d.emit(&meta.FeatureLevelRecord{Level: level}) // it was the last one with an older program
-	}
 	return Reply{}, nil
 }
 
@@ -153,9 +144,6 @@ func (c ReportLost) decide(d *decision) (Reply, error) {
 		return Reply{}, refusal
 	}
 	if len(c.Short) > 0 {
-		if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
-			return Reply{}, refusal
-		}
 		d.noteShortReplicas(b, c.Short)
 	}
 	seen := map[kafka.TopicIDPartition]bool{}

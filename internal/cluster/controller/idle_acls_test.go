@@ -18,7 +18,7 @@ func readsFrom(host string) access.Rule {
 // A new ACL that can never match is rejected. If an older version already stored such an ACL, it still loads and
 // may be applied again.
 func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
-	w := levelled(t, meta.LevelDeletion, meta.FeatureLevelMax)
+	w := newWorld(t, 1)
 	add := func(r access.Rule) kafka.ErrorCode {
 		return w.mustDo(controller.AlterACLs{Add: []access.Rule{r}}).ACLs[0].Code
 	}
@@ -41,18 +41,10 @@ func TestAlterACLs_NoNewRuleMatchesNothing(t *testing.T) {
 			t.Errorf("%s: %v", host, code)
 		}
 	}
-	w = levelled(t, meta.LevelDeletion-1, meta.FeatureLevelMax)
-	if code := add(readsFrom("10.0.0.0/8")); code != kafka.ErrUnsupportedVersion {
-		t.Errorf("a network while older brokers may run: %v", code)
-	}
 }
 
-func TestAlterACLs_GroupsNeedTheirLevel(t *testing.T) {
-	for level, want := range map[meta.FeatureLevel]kafka.ErrorCode{
-		meta.LevelGroupACLs - 1: kafka.ErrUnsupportedVersion, meta.LevelGroupACLs: kafka.ErrNone} {
-		w := levelled(t, level, meta.FeatureLevelMax)
-		if got := w.mustDo(controller.AlterACLs{Add: []access.Rule{reads("t", "Group:a")}}).ACLs[0].Code; got != want {
-			t.Errorf("level %d: %v", level, got)
-		}
+func TestAlterACLs_ForAGroupOfUsers(t *testing.T) {
+	if got := newWorld(t, 1).mustDo(controller.AlterACLs{Add: []access.Rule{reads("t", "Group:a")}}).ACLs[0].Code; got != kafka.ErrNone {
+		t.Error(got)
 	}
 }

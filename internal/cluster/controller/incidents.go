@@ -15,12 +15,8 @@ import (
 // with them. A new command that deletes a topic or forces a recovery therefore cannot forget to update the ledger.
 
 // WithPrincipal returns the command with the requesting principal set, if the loss ledger records the principal for
-// that command type. Below meta.LevelDeletion the command is unchanged, because an older controller would reject
-// the field.
-func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel) Command {
-	if level < meta.LevelDeletion {
-		return command
-	}
+// that command type.
+func WithPrincipal(command Command, by kafka.Principal) Command {
 	// JSON can carry only valid UTF-8.
 	command, _ = swapPrincipal(command, kafka.Principal(strings.ToValidUTF8(string(by), "?")))
 	return command
@@ -201,9 +197,6 @@ func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 
 // noteIncidents emits the loss ledger entries for the decision's records. It runs at the end of a decision.
 func (d *decision) noteIncidents(by kafka.Principal) error {
-	if d.image.FeatureLevel() < meta.LevelDeletion {
-		return nil
-	}
 	shortened, err := d.shortenedPolicy()
 	if err != nil {
 		return err

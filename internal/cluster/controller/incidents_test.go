@@ -3,7 +3,6 @@ package controller_test
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 
@@ -15,7 +14,7 @@ import (
 // asAlice runs a command with the principal User:alice attached, as the API layer would.
 func (w *world) asAlice(c controller.Command) {
 	w.t.Helper()
-	w.mustDo(controller.WithPrincipal(c, "User:alice", w.image.FeatureLevel()))
+	w.mustDo(controller.WithPrincipal(c, "User:alice"))
 }
 
 // wantIncident checks that the loss ledger's newest incident has the given number and contains each of `parts`.
@@ -96,28 +95,6 @@ func TestIncidents_ReportedAndAccepted(t *testing.T) {
 	if got := w.image.Losses()[0].String(); !strings.HasSuffix(got, want) || w.image.OpenLosses() != 0 {
 		t.Errorf("%s, %d open", got, w.image.OpenLosses())
 	}
-}
-
-// Below the loss ledger's feature level no incident is recorded, because the previous release must be able to read
-// every record and command.
-func TestIncidents_NoneBeforeTheLevel(t *testing.T) {
-	w := &world{t: t, image: meta.Empty(), config: defaults}
-	w.apply(controller.Found(kafka.ClusterID{1}, meta.LevelCompaction))
-	w.join(registration(1, 1))
-	w.mustDo(create(topic("orders", 1, 1)))
-	id := kafka.TopicIDPartition{TopicID: w.first("orders").TopicID}
-	for _, c := range []controller.Command{controller.AcceptLosses{}, controller.DeclareRecordsLost{Broker: 1, Epoch: w.epoch(1), ID: id},
-		controller.ReportLost{Broker: 1, Epoch: w.epoch(1), Short: []controller.ShortReplica{{ID: id}}}} {
-		if _, err := w.do(c); !errors.Is(err, kafka.ErrUnsupportedVersion) {
-			t.Errorf("%T: %v", c, err)
-		}
-	}
-	remove := controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "orders"}}}
-	if sent := controller.WithPrincipal(remove, "User:alice", meta.LevelCompaction); !reflect.DeepEqual(sent, remove) {
-		t.Errorf("%+v", sent)
-	}
-	w.asAlice(remove)
-	w.wantIncident(0)
 }
 
 // Any setting change that makes a topic's policy delete more is recorded in the loss ledger. A change that retains

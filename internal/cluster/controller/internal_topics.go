@@ -1,14 +1,12 @@
 package controller
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -44,8 +42,7 @@ func (d *decision) pinDurability(name string, overrides map[string]string) {
 	}
 }
 
-// pinOffsetsDurability sets durability=fsync on a __consumer_offsets topic that an older version created without
-// it. Brokers of that version also honour the setting.
+// pinOffsetsDurability sets durability=fsync on a __consumer_offsets topic that an older version created without it.
 func (d *decision) pinOffsetsDurability() {
 	if t := d.image.TopicByName(kafka.OffsetsTopic); t != nil && t.Configs[config.DurabilityKey] == "" {
 		d.emitSettings(meta.TopicResource(t.Name), map[string]string{config.DurabilityKey: config.DurabilityFsync.String()})
@@ -118,33 +115,39 @@ func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	return nil
 }
 
-// reservation reserves the name of an internal topic from the feature level `from` on. Below that level, a client's
-// topic may still have the name.
-type reservation struct {
-	topic string
-	from  meta.FeatureLevel
-	noun  string // noun names what the topic stores, for error messages.
-}
-
-var reservations = []reservation{{kafka.TransactionsTopic, meta.LevelTransactions, "transaction"},
-	{kafka.SchemasTopic, meta.LevelSchemas, "schema"}}
-
-func (d *decision) isReservedNow(name string) bool {
-	return slices.ContainsFunc(reservations, func(r reservation) bool { return r.topic == name && d.image.FeatureLevel() >= r.from })
-}
+// reserved maps each reserved name of an internal topic to what the topic stores, for error messages.
+var reserved = map[string]string{kafka.TransactionsTopic: "transaction", kafka.SchemasTopic: "schema"}
 
 // checkReserved stops clients from creating a topic with a reserved internal name, or with a name that collides
 // with one. A client's topic might have a single replica, and would then hold the outcome of every transaction.
-func (d *decision) checkReserved(name string, own bool) *Error {
-	for _, r := range reservations {
-		switch {
-		case meta.Folded(name) != meta.Folded(r.topic):
-		case own:
-			return d.needLevel(r.from, "a "+r.noun)
-		default:
+func checkReserved(name string, own bool) *Error {
+	for topic, noun := range reserved {
+		if !own && meta.Folded(name) == meta.Folded(topic) {
 			return refuse(kafka.ErrInvalidTopicException, "%s is reserved: the brokers create %s themselves, at the first %s",
-				name, r.topic, r.noun)
+				name, topic, noun)
 		}
 	}
 	return nil
+}
+
+// offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its
+// reassignment, regardless of the settings.
+func offsetsReplicaCount(image *meta.Image) (most int) {
+	if t := image.TopicByName(offsetsTopic); t != nil {
+		for _, p := range t.Partitions {
+			most = max(most, len(p.Replicas)-len(p.Removing))
+		}
+	}
+	return most
+}
+
+// internalFactor returns the replication factor that an internal topic should have with `live` live brokers.
+func (d *decision) internalFactor(topic string, live int) int {
+	switch topic {
+	case kafka.TransactionsTopic:
+		return min(d.settings().TransactionsFactor(live), live)
+	case kafka.SchemasTopic:
+		return min(d.schemasFactor(live), live)
+	}
+	return min(d.settings().OffsetsFactor(live), live)
 }

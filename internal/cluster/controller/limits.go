@@ -8,27 +8,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partitionsMax returns the maximum number of partitions in the cluster at its feature level.
-func partitionsMax(image *meta.Image) int {
-	if image.FeatureLevel() < meta.LevelScale {
-		return BrokerReplicasMax
-	}
-	return ClusterPartitionsMax
-}
-
 // checkCount rejects new partitions that would exceed the limit per command or the limit of the cluster.
 func (d *decision) checkCount(partitions int) *Error {
 	have := d.image.PartitionCount() - purgeableTotals(d.image).Partitions + d.added
-	switch most := partitionsMax(d.image); {
+	switch {
 	case partitions > NewPartitionsMax-d.added:
 		return refuse(kafka.ErrPolicyViolation, "one request may add at most %d partitions", NewPartitionsMax)
-	case have+partitions <= most:
-		return nil
-	case most < ClusterPartitionsMax:
-		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d, or %d after "+
-			"`holdfast cluster upgrade`", have, most, ClusterPartitionsMax)
+	case have+partitions > ClusterPartitionsMax:
+		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
 	}
-	return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
+	return nil
 }
 
 // checkReplicaLimits rejects a decision that gives a broker more than BrokerReplicasMax replicas. Fencing a broker

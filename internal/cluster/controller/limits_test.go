@@ -37,19 +37,14 @@ func (w *world) refusalOf(command controller.Command) string {
 }
 
 func TestLimits_OfTheClusterAndOfABroker(t *testing.T) {
-	const newest = meta.FeatureLevelMax
-	w := levelled(t, meta.LevelScale-1, newest, newest)
+	w := newWorld(t, 2)
 	on := func(broker kafka.BrokerID) controller.Command {
 		return create(controller.NewTopic{Name: "new", Partitions: controller.Default, ReplicationFactor: controller.Default,
 			Assignments: []controller.Assignment{{Brokers: []kafka.BrokerID{broker}}}})
 	}
 	w.fill(1, controller.BrokerReplicasMax)
-	if got := w.refusalOf(on(2)); !strings.Contains(got, "at most 200000, or 1000000 after `holdfast cluster upgrade`") {
-		t.Errorf("before the upgrade: %q", got)
-	}
-	w.apply([]meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelScale}})
 	if got := w.refusalOf(on(2)); got != "" {
-		t.Errorf("after the upgrade: %q", got)
+		t.Errorf("for a broker with room: %q", got)
 	}
 	w.fill(2, 1)
 	move := controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "filler1", Replicas: []kafka.BrokerID{1}}}}
@@ -64,29 +59,26 @@ func TestLimits_OfTheClusterAndOfABroker(t *testing.T) {
 	}
 }
 
-// A new default min ISR is applied to partitions in batches. Below LevelScale it is applied at once, because an
-// older controller that took over would not finish the batches.
+// A new default min ISR is applied to partitions in batches.
 func TestMinISR_DefaultChangesInSteps(t *testing.T) {
-	const newest, more = meta.FeatureLevelMax, 7
-	for level, left := range map[meta.FeatureLevel]int{meta.LevelScale - 1: 0, meta.LevelScale: more} {
-		w := levelled(t, level, newest, newest, newest)
-		w.mustDo(create(topic("a", controller.MinISRStep, 3)))
-		w.mustDo(create(topic("b", more, 3), topic("own", 1, 3, "min.insync.replicas", "1")))
-		behind := func() (n int) {
-			for range w.image.OffDefaultMinISR(func(int) int { return 3 }) {
-				n++
-			}
-			return n
+	const more = 7
+	w := newWorld(t, 3)
+	w.mustDo(create(topic("a", controller.MinISRStep, 3)))
+	w.mustDo(create(topic("b", more, 3), topic("own", 1, 3, "min.insync.replicas", "1")))
+	behind := func() (n int) {
+		for range w.image.OffDefaultMinISR(func(int) int { return 3 }) {
+			n++
 		}
-		warning := w.mustDo(change(meta.ClusterResource(), controller.ConfigSet, "min.insync.replicas", "3")).Configs[0].Warning
-		if behind() != left || strings.Contains(warning, "the others follow") != (left > 0) {
-			t.Errorf("level %d: %d partitions are behind, and the warning is %q", level, behind(), warning)
-		}
-		w.mustDo(controller.FollowUp{})
-		done := w.image
-		w.mustDo(controller.FollowUp{})
-		if behind() != 0 || w.first("b").MinISR != 3 || w.first("own").MinISR != 1 || w.image != done {
-			t.Errorf("level %d: %d partitions are still behind, or the steps do not end", level, behind())
-		}
+		return n
+	}
+	warning := w.mustDo(change(meta.ClusterResource(), controller.ConfigSet, "min.insync.replicas", "3")).Configs[0].Warning
+	if behind() != more || !strings.Contains(warning, "the others follow") {
+		t.Errorf("%d partitions are behind, and the warning is %q", behind(), warning)
+	}
+	w.mustDo(controller.FollowUp{})
+	done := w.image
+	w.mustDo(controller.FollowUp{})
+	if behind() != 0 || w.first("b").MinISR != 3 || w.first("own").MinISR != 1 || w.image != done {
+		t.Errorf("%d partitions are still behind, or the steps do not end", behind())
 	}
 }

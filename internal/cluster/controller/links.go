@@ -34,7 +34,7 @@ type SetLink struct {
 	Pattern  *string         `json:"Pattern"`
 	Throttle *int64          `json:"Throttle"`
 	At       kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
-	// SourcePaused is whether the source has deletion.paused. It requires meta.LevelFailover, and a link that exists.
+	// SourcePaused is whether the source has deletion.paused. It requires a link that exists.
 	SourcePaused *bool `json:"SourcePaused,omitzero"`
 }
 
@@ -65,12 +65,11 @@ type PromoteMirrors struct {
 	// offsets to leave unused after the end of each partition.
 	Force bool  `json:"Force"`
 	Skip  int64 `json:"Skip"`
-	// SkipIn restricts Skip to these topics. If it is empty, all topics skip offsets. It requires
-	// meta.LevelCutover.
+	// SkipIn restricts Skip to these topics. If it is empty, all topics skip offsets.
 	SkipIn []kafka.TopicID `json:"SkipIn,omitzero"`
 	At     kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
 	By     kafka.Principal `json:"By"` // By is the requesting principal; see WithPrincipal.
-	// PauseDeletion sets deletion.paused for the whole cluster. It requires meta.LevelFailover.
+	// PauseDeletion sets deletion.paused for the whole cluster.
 	PauseDeletion bool `json:"PauseDeletion,omitzero"`
 }
 
@@ -86,10 +85,9 @@ type PromotedTopic struct {
 	// promoted topic keeps waiting for these groups.
 	Groups    string `json:"Groups"`
 	GroupsMax string `json:"GroupsMax"`
-	// SourceEnds are the end offsets that the source cluster last reported. They are set only with Force, from
-	// meta.LevelCutover on.
+	// SourceEnds are the end offsets that the source cluster last reported. They are set only with Force.
 	SourceEnds []kafka.Offset `json:"SourceEnds,omitzero"`
-	// Unvalidated lists the parts of the records whose schema ids the topic stops validating. It requires meta.LevelFailover.
+	// Unvalidated lists the parts of the records whose schema ids the topic stops validating.
 	Unvalidated []schema.Part `json:"Unvalidated,omitzero"`
 }
 
@@ -120,9 +118,6 @@ func (d *decision) editableLink(name, source string) (*meta.Link, *Error) {
 }
 
 func (c SetLink) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMirrors, "a link"); err != nil {
-		return Reply{}, err
-	}
 	l, err := d.editableLink(c.Link, c.Source)
 	switch {
 	case err != nil:
@@ -133,9 +128,6 @@ func (c SetLink) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "a pattern of %d bytes; expected 1 to %d", len(*c.Pattern), PatternMax)
 	}
 	if c.SourcePaused != nil {
-		if err := d.needLevel(meta.LevelFailover, "remembering a source's pause"); err != nil {
-			return Reply{}, err
-		}
 		if d.image.Link(c.Link) == nil {
 			return Reply{}, refuse(kafka.ErrInvalidRequest, "there is no link %q", clip(c.Link))
 		}
@@ -201,9 +193,6 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	case c.Skip < 0 || c.Skip > SkipOffsetsMax || c.Skip > 0 && !c.Force:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "only a forced promotion skips offsets, and at most %d", int64(SkipOffsetsMax))
 	}
-	if err := d.needLevel(meta.LevelCutover, "skipping offsets in some topics only"); err != nil && len(c.SkipIn) > 0 {
-		return Reply{}, err
-	}
 	asked := map[kafka.TopicID]PromotedTopic{}
 	for _, t := range c.Topics {
 		asked[t.ID] = t
@@ -225,7 +214,7 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	if c.All && l.Pattern != "" {
 		next := *l
 		next.Pattern = ""
-		if c.Force && d.image.FeatureLevel() >= meta.LevelFailover {
+		if c.Force {
 			next.FormerPattern = l.Pattern
 		}
 		d.emit(&next)
@@ -296,7 +285,7 @@ func (d *decision) setPromotedSettings(t *meta.Topic, asked PromotedTopic) *Erro
 // from the link can touch a producer's records.
 func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
-	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), d.mirrorTimestamp(c.At)
+	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), cmp.Or(c.At, d.in.Now)
 	if c.Force {
 		m.Phase = meta.Forced
 		d.noteUncopied(t, asked)

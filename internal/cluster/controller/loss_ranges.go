@@ -49,8 +49,6 @@ type PartitionRange struct {
 // RangesAtOnce is the maximum number of ranges in one command.
 const RangesAtOnce = 10_000
 
-const rangesFeature = "a stored range"
-
 func (r PartitionRange) in(state meta.RangeState, at kafka.Timestamp) meta.LossRange {
 	return meta.LossRange{Cause: r.Cause, State: state, From: r.From, To: r.To, At: at}
 }
@@ -58,9 +56,6 @@ func (r PartitionRange) in(state meta.RangeState, at kafka.Timestamp) meta.LossR
 // changeRanges applies `change` to each range's partition and emits a record for every partition whose loss ranges
 // changed. It skips topics that no longer exist.
 func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRanges, PartitionRange) meta.LossRanges) error {
-	if err := d.needLevel(meta.LevelCutover, rangesFeature); err != nil {
-		return err
-	}
 	var order []kafka.TopicIDPartition
 	changed := map[kafka.TopicIDPartition]meta.LossRanges{}
 	for _, r := range ranges {
@@ -149,7 +144,7 @@ func (c NoteSaving) decide(d *decision) (Reply, error) {
 func (d *decision) noteSourceStarts(id kafka.TopicID, starts []kafka.Offset) {
 	for i, start := range starts {
 		l := meta.LossRanges{ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, SavingFrom: kafka.NoOffset}
-		if start > 0 && d.image.FeatureLevel() >= meta.LevelCutover {
+		if start > 0 {
 			d.emit(new(l.With(meta.LossRange{Cause: meta.RangeEarlier, State: meta.RangeAccepted, To: start, At: d.in.Now})))
 		}
 	}
@@ -159,7 +154,7 @@ func (d *decision) noteSourceStarts(id kafka.TopicID, starts []kafka.Offset) {
 // promotion. The ranges count as accepted, because the operator chose to force the promotion.
 func (d *decision) noteUncopied(t *meta.Topic, asked PromotedTopic) {
 	for i, end := range asked.SourceEnds[:min(len(asked.SourceEnds), len(asked.Ends), len(t.Partitions))] {
-		if from := asked.Ends[i]; from != kafka.NoOffset && from < end && d.image.FeatureLevel() >= meta.LevelCutover {
+		if from := asked.Ends[i]; from != kafka.NoOffset && from < end {
 			r := meta.LossRange{Cause: meta.RangeUncopied, State: meta.RangeAccepted, From: from, To: end, At: d.in.Now}
 			d.emit(new(t.LossRangesOf(kafka.PartitionIndex(i)).With(r)))
 		}

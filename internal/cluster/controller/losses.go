@@ -26,7 +26,7 @@ type ShortReplica struct {
 }
 
 // DeclareRecordsLost is the command that records in the loss ledger that a leader is about to skip records that no
-// replica can read. It requires meta.LevelDeletion.
+// replica can read.
 type DeclareRecordsLost struct {
 	Broker  kafka.BrokerID         `json:"Broker"`
 	Epoch   kafka.BrokerEpoch      `json:"Epoch"`
@@ -43,8 +43,6 @@ type AcceptLosses struct {
 	Reason  string          `json:"Reason"`
 	By      kafka.Principal `json:"By"`
 }
-
-const ledgerName = "the loss ledger"
 
 // noteShortReplicas records in the loss ledger that sole replicas have lost their tails. It emits one entry for
 // topics in page-cache mode and one for all other topics.
@@ -63,7 +61,7 @@ func (d *decision) noteShortReplicas(b *meta.Broker, replicas []ShortReplica) {
 			x = &cached
 		}
 		x.Add(meta.Range{Topic: t.Name, Partition: c.ID.Partition, From: c.Missing.From, To: c.Missing.To})
-		if p, ok := d.image.Partition(c.ID); ok && len(p.Replicas) == 1 && d.image.FeatureLevel() >= meta.LevelTransactions && !seen[c.ID] {
+		if p, ok := d.image.Partition(c.ID); ok && len(p.Replicas) == 1 && !seen[c.ID] {
 			seen[c.ID] = true
 			d.transition(t, p).resumeAfterLoss(c.Missing.From, x.Reason)
 		}
@@ -86,9 +84,7 @@ func (x *transition) resumeAfterLoss(end kafka.Offset, reason string) {
 		end = min(end, old.Cut)
 	}
 	x.next.Forced = &meta.ForcedRecovery{LeaderEpoch: x.old.LeaderEpoch + 1, Cut: max(end, 0), At: x.d.in.Now, Reason: reason}
-	if x.d.image.FeatureLevel() >= meta.LevelPauses {
-		x.next.Forced.ForkedBefore = x.d.image.ForkedAt(x.old)
-	}
+	x.next.Forced.ForkedBefore = x.d.image.ForkedAt(x.old)
 	x.renew = true
 	x.settle()
 }
@@ -117,9 +113,6 @@ func (d *decision) noteOnce(loss meta.Incident) {
 }
 
 func (c DeclareRecordsLost) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
-		return Reply{}, refusal
-	}
 	if _, refusal := d.incarnation(c.Broker, c.Epoch); refusal != nil {
 		return Reply{}, refusal
 	}
@@ -140,9 +133,6 @@ func (c DeclareRecordsLost) decide(d *decision) (Reply, error) {
 }
 
 func (c AcceptLosses) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelDeletion, ledgerName); refusal != nil {
-		return Reply{}, refusal
-	}
 	if len(c.Reason) > meta.AcceptReasonMax {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "the reason has %d bytes, at most %d", len(c.Reason), meta.AcceptReasonMax)
 	}
@@ -153,8 +143,8 @@ func (c AcceptLosses) decide(d *decision) (Reply, error) {
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(c.Numbers))) {
 		x := known[number]
 		if x == nil {
-			return Reply{}, refuse(kafka.ErrInvalidRequest, "%s has no entry %d: `holdfast loss list` shows the numbers",
-				ledgerName, number)
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "the loss ledger has no entry %d: `holdfast loss list` shows the numbers",
+				number)
 		}
 		if x.IsOpen() {
 			d.emit(meta.Acceptance{Number: number, Attribution: meta.Attribution{At: d.in.Now, By: c.By, Reason: c.Reason}}.Clipped())

@@ -32,7 +32,7 @@ type SourceTopic struct {
 	// Settings are the topic's effective settings in the source cluster, or nil if they are unknown.
 	Settings map[string]string `json:"Settings"`
 	// Starts are the log start offsets of the source partitions, or NoOffset where unknown. They are set for a new
-	// mirror, from meta.LevelCutover on.
+	// mirror.
 	Starts []kafka.Offset `json:"Starts,omitzero"`
 }
 
@@ -64,9 +64,6 @@ type DivergedPartition struct {
 }
 
 func (c CreateMirrors) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMirrors, "a mirror"); err != nil {
-		return Reply{}, err
-	}
 	l, err := d.editableLink(c.Link, c.Source)
 	switch {
 	case err != nil:
@@ -113,7 +110,7 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 		return nil
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: c.Replicas}
-	settings := mirrorSettings(d.image, t.Settings, phase == meta.Standby)
+	settings := config.MirrorSettings(t.Settings, phase == meta.Standby)
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(settings[key])})
 	}
@@ -123,18 +120,9 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 	if err := d.createTopic(&topic, n, result); err != nil {
 		return err
 	}
-	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase, Since: d.mirrorTimestamp(0)})
+	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase, Since: d.in.Now})
 	d.noteSourceStarts(result.ID, t.Starts[:min(len(t.Starts), t.Partitions)])
 	return nil
-}
-
-// mirrorTimestamp returns the value of Mirror.Since for a mirror that is created or promoted at cluster time `at`.
-// An `at` of 0 means now. The result is 0 below meta.LevelCutover.
-func (d *decision) mirrorTimestamp(at kafka.Timestamp) kafka.Timestamp {
-	if d.image.FeatureLevel() < meta.LevelCutover {
-		return 0
-	}
-	return cmp.Or(at, d.in.Now)
 }
 
 // checkMirrorOf returns an error unless the existing topic t is a mirror of the given source topic on the given
@@ -195,19 +183,10 @@ func Compacts(settings map[string]string) bool {
 	return strings.Contains(settings["cleanup.policy"], "compact")
 }
 
-// mirrorSettings is config.MirrorSettings without the settings that the feature level does not allow yet.
-func mirrorSettings(image *meta.Image, ofSource map[string]string, standby bool) map[string]string {
-	settings := config.MirrorSettings(ofSource, standby)
-	if image.FeatureLevel() < meta.LevelSchemaChecks {
-		maps.DeleteFunc(settings, func(key, _ string) bool { return config.IsSchemaValidationKey(key) })
-	}
-	return settings
-}
-
 // WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
 // source topic. A tiered mirror stays uncompacted, because its evicted records cannot be compacted.
 func WithSourceSettings(image *meta.Image, t *meta.Topic, ofSource map[string]string) map[string]string {
-	after := mirrorSettings(image, ofSource, t.Mirror.IsStandby())
+	after := config.MirrorSettings(ofSource, t.Mirror.IsStandby())
 	followed := config.MirroredKeys(t.Mirror.IsStandby())
 	for key, value := range t.Configs {
 		if !slices.Contains(followed, key) {

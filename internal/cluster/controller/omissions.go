@@ -72,10 +72,6 @@ func (c NoteOmissions) decide(d *decision) (Reply, error) {
 // omit records that a standby has no current copy of x. The new omission replaces the omissions of the given
 // partitions and keeps the earliest start time, because the subject has had no copy since its first problem.
 func (d *decision) omit(l *meta.Link, x Omitted, partitions ...meta.Partition) {
-	if d.image.FeatureLevel() < meta.LevelCutover {
-		d.countOmission(l)
-		return
-	}
 	since := cmp.Or(l.RoundAt, l.Since)
 	if before := d.image.Omission(l.Name, x.Subject); before != nil && !before.Gone {
 		since = min(since, before.Since)

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -37,7 +36,7 @@ func (d *decision) internalReserve() (replicas int) {
 	if d.image.TopicByName(offsetsTopic) == nil {
 		replicas += s.OffsetsPartitions * max(s.OffsetsReplicationFactor, s.DefaultInternalFactor(hosts))
 	}
-	if d.image.FeatureLevel() >= meta.LevelTransactions && d.image.TopicByName(kafka.TransactionsTopic) == nil {
+	if d.image.TopicByName(kafka.TransactionsTopic) == nil {
 		replicas += s.Transactions.Partitions * s.TransactionsFactor(hosts)
 	}
 	return replicas

@@ -141,7 +141,7 @@ func (d *decision) owesRack(replicas []kafka.BrokerID) bool {
 	for n, id := range replicas {
 		racks[n] = l.broker(id).rack
 	}
-	return d.image.FeatureLevel() >= meta.LevelMoves && l.racks.MayImproveLater(racks)
+	return l.racks.MayImproveLater(racks)
 }
 
 // racksOf counts replicas by rack. A broker without a rack adds none, so it always counts like a rack that has one replica.

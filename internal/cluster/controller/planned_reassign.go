@@ -31,9 +31,6 @@ type PlannedReassignment struct {
 }
 
 func (c StartReassignments) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelMoves, "a planned reassignment"); err != nil {
-		return Reply{}, err
-	}
 	var reply Reply
 	var spent int64
 	seen := map[kafka.TopicIDPartition]bool{}
@@ -50,7 +47,7 @@ func (c StartReassignments) decide(d *decision) (Reply, error) {
 		seen[m.Of] = true
 		reply.Partitions = append(reply.Partitions, result)
 	}
-	if spent > 0 && d.image.FeatureLevel() >= meta.LevelLoad {
+	if spent > 0 {
 		d.emit(d.image.BalanceSpendingWith(c.At, spent))
 	}
 	return reply, nil
@@ -83,8 +80,6 @@ func (m PlannedReassignment) check(d *decision, t *meta.Topic, p meta.Partition)
 		return refuse(code, "an operator is reassigning the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")
-	case m.Cause == meta.ReassignContinuous && d.image.FeatureLevel() < meta.LevelLoad:
-		return d.needLevel(meta.LevelLoad, "continuous balancing")
 	case m.To == nil && !p.IsReassigning():
 		return refuse(kafka.ErrNoReassignmentInProgress, "the partition is not being reassigned")
 	case m.To == nil:

@@ -13,9 +13,6 @@ import (
 // point's own age counted, all good points would expire during a long outage. Also, after a recovery, partitions
 // that lost all replicas exist only in the earlier points.
 func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
-	if image.FeatureLevel() < meta.LevelSound { // Below this feature level, restore points are never marked as verified.
-		return HorizonIfVerified(image, settings, now)
-	}
 	horizon := horizonBy(image, settings, now, image.Verification().IsVerified)
 	// Let no further restore point expire while an unreadable point would be kept, because it is unknown which
 	// objects that point needs.

@@ -8,9 +8,6 @@ import (
 )
 
 func (c AlterReassignments) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelReplication, "a reassignment"); refusal != nil {
-		return Reply{}, refusal
-	}
 	var reply Reply
 	seen := map[kafka.TopicPartition]bool{}
 	for i := range c.Reassignments {
@@ -137,9 +134,6 @@ func (x *transition) extend(replicas []kafka.BrokerID) {
 
 func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	var reply Reply
-	if d.image.FeatureLevel() < meta.LevelReplication {
-		return reply, nil
-	}
 	live, staying := countLive(d.image)
 	const enough = 3 // with two, min ISR would be two: either of them could stop every write
 	left := movesMax(c.Max)
@@ -150,7 +144,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 		if staying >= enough && d.image.IsInternal(t.Name) {
 			want = max(want, d.internalFactor(t.Name, staying))
 		}
-		if t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions {
+		if t.Name == kafka.TransactionsTopic {
 			want = max(want, asOffsets)
 		}
 		switch {

@@ -139,9 +139,6 @@ func (d *decision) checkReport(p meta.Partition, r *LogReport) string {
 }
 
 func (c ForceRecovery) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelReplication, "a forced recovery"); refusal != nil {
-		return Reply{}, refusal
-	}
 	t := d.image.TopicByID(c.TopicID)
 	p, ok := d.image.Partition(kafka.TopicIDPartition{TopicID: c.TopicID, Partition: c.Partition})
 	if !ok {

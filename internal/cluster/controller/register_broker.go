@@ -20,21 +20,14 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	if err := c.checkIdentity(d.image, old); err != nil {
 		return Reply{}, err
 	}
-	level, err := levelAfterRegistration(d.image, c.ID, c.Features)
-	if err != nil {
+	if err := checkKnowsLevel(d.image, c.ID, c.Features); err != nil {
 		return Reply{}, err
 	}
-	if err := c.checkRole(d, level); err != nil {
+	if err := c.checkRole(d); err != nil {
 		return Reply{}, err
 	}
 	next := &meta.Broker{ID: c.ID, Epoch: meta.EpochOfEntry, Incarnation: c.Incarnation, Starts: c.Starts,
-		Directories: slices.Clone(c.Directories), Endpoints: slices.Clone(c.Endpoints), Rack: c.Rack, Role: c.Role}
-	if level >= meta.LevelReplication {
-		next.Features = c.Features
-	}
-	if level > d.image.FeatureLevel() {
-		d.emit(&meta.FeatureLevelRecord{Level: level})
-	}
+		Directories: slices.Clone(c.Directories), Endpoints: slices.Clone(c.Endpoints), Rack: c.Rack, Role: c.Role, Features: c.Features}
 	if !c.Role.HoldsPartitions() {
 		d.keepDefaultsOf(c.ID)
 	}
@@ -55,7 +48,7 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	switch {
 	case old != nil && c.PreviousEpoch == old.Epoch:
 		how = stopInOrder
-	case c.CacheKept && level >= meta.LevelRemade:
+	case c.CacheKept:
 		how = stopKilled
 	}
 	d.restartPartitions(next, how)
@@ -63,16 +56,11 @@ func (c RegisterBroker) decide(d *decision) (Reply, error) {
 	return Reply{BrokerEpoch: meta.EpochOfEntry}, nil
 }
 
-// checkRole refuses a role that the cluster cannot have yet, or that would leave
-// replicas behind.
-func (c RegisterBroker) checkRole(d *decision, level meta.FeatureLevel) error {
+// checkRole refuses a role that is unknown, or that would leave replicas behind.
+func (c RegisterBroker) checkRole(d *decision) error {
 	switch {
-	case c.Role == kafka.RoleBoth:
-		return nil
 	case c.Role > kafka.RoleController:
 		return refuse(kafka.ErrInvalidRegistration, "broker %d registers with the unknown role %d", c.ID, c.Role)
-	case level < meta.LevelRoles:
-		return refuse(kafka.ErrUnsupportedVersion, "process.roles=%s needs a newer version on every broker of the cluster first", c.Role)
 	case c.Role.HoldsPartitions():
 		return nil
 	}

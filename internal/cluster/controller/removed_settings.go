@@ -75,7 +75,7 @@ func (c AlterConfigs) removedAfter(d *decision, t *meta.Topic, r ResourceChange,
 		_, remains := after[key]
 		return remains || key == config.RemoteStorageKey && !HasTierRecord(d.image, t) // Without that record, nothing is evicted.
 	})
-	if len(removed) == 0 || r.RemoveNow || keptFor <= 0 || d.image.FeatureLevel() < meta.LevelRemovedSettings {
+	if len(removed) == 0 || r.RemoveNow || keptFor <= 0 {
 		return list
 	}
 	until := cmp.Or(c.At, d.in.Now) + kafka.Timestamp(keptFor.Milliseconds())

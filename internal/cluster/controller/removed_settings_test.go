@@ -105,11 +105,6 @@ func TestRemovedSettings_OnlyThoseThatKeepRecords(t *testing.T) {
 	w.mustDo(changesOf(meta.ClusterResource(), config.DeletedKeptForKey+"=0"))
 	w.alterOrders(0, "retention.ms")
 	w.wantRemoved()
-
-	w = worldBelow(t, meta.LevelRemovedSettings-1)
-	w.mustDo(create(topic("orders", 1, 1, "retention.ms", "-1")))
-	w.alterOrders(0, "retention.ms")
-	w.wantRemoved()
 }
 
 func TestRemovedSettings_Releases(t *testing.T) {

@@ -29,7 +29,7 @@ type SkipRestored struct {
 
 func (c SkipDamage) decide(d *decision) (Reply, error) {
 	r, err := d.runningRestore(c.Number)
-	if err = cmp.Or(d.needLevel(meta.LevelTiering, "a restore that skips damaged objects"), err); err != nil {
+	if err != nil {
 		return Reply{}, err
 	}
 	if !r.SkipsDamage {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -31,7 +30,7 @@ type BeginRestore struct {
 
 	ValidateOnly bool `json:"ValidateOnly"`
 
-	// The following fields require meta.LevelSound and are read only from the first command of a restore.
+	// The following fields are read only from the first command of a restore.
 	Throttle int64 `json:"Throttle,omitzero"` // Throttle is in bytes per second; see meta.Link.
 	NoGroups bool  `json:"NoGroups,omitzero"` // NoGroups skips restoring committed offsets; see meta.Restore.
 	// Expired allows a restore point that has expired but could still be read from the object store, for example in
@@ -108,16 +107,16 @@ func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
 	return r, nil
 }
 
-func (d *decision) checkRestoreThrottle(rate int64) *Error {
+func checkRestoreThrottle(rate int64) *Error {
 	if rate < 0 {
 		return refuse(kafka.ErrInvalidRequest, "a throttle of %d bytes a second; expected more, or 0 for none", rate)
 	}
-	return d.needLevel(meta.LevelSound, "the throttle of a restore")
+	return nil
 }
 
 func (c ThrottleRestore) decide(d *decision) (Reply, error) {
 	r, err := d.runningRestore(c.Number)
-	if err = cmp.Or(d.checkRestoreThrottle(c.Throttle), err); err != nil {
+	if err = cmp.Or(checkRestoreThrottle(c.Throttle), err); err != nil {
 		return Reply{}, err
 	}
 	d.emit(&meta.Link{Name: r.Link(), Throttle: c.Throttle})
@@ -125,13 +124,7 @@ func (c ThrottleRestore) decide(d *decision) (Reply, error) {
 }
 
 func (c BeginRestore) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelArchive, "a restore"); err != nil {
-		return Reply{}, err
-	}
-	if err := d.checkRestoreThrottle(c.Throttle); err != nil && c.Throttle != 0 {
-		return Reply{}, err
-	}
-	if err := d.needLevel(meta.LevelSound, "a restore without the offsets of groups"); err != nil && c.NoGroups {
+	if err := checkRestoreThrottle(c.Throttle); err != nil {
 		return Reply{}, err
 	}
 	r, err := c.restore(d)
@@ -171,10 +164,7 @@ func (d *decision) createRestored(r *meta.Restore, t RestoredTopic, n *naming, r
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replicas}
 	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
-		// Below this feature level, a tiered topic is restored as a topic that keeps all records on the disks.
-		if key != config.RemoteStorageKey || d.image.FeatureLevel() >= meta.LevelTiering {
-			topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
-		}
+		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
 	}
 	if err := d.checkAttach(t, n); err != nil {
 		return err

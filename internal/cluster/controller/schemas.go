@@ -38,9 +38,6 @@ type NoteErasure struct {
 }
 
 func (c NoteErasure) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelSchemas, "the schema registry"); refusal != nil {
-		return Reply{}, refusal
-	}
 	reason := strings.TrimSuffix(fmt.Sprintf("id %d: %s", c.ID, c.Reason), ": ")
 	x := meta.Incident{Cause: meta.SchemaErased, Attribution: meta.Attribution{At: d.in.Now, By: c.By, Reason: reason}}
 	x.Add(meta.WholeTopic(kafka.SchemasTopic))

@@ -25,24 +25,21 @@ func TestAlterConfigs_ContradictionsAreRefused(t *testing.T) {
 	w.mustDo(both)
 }
 
-// security.mode can be set only cluster-wide, and only at a feature level with ACLs, because a broker without ACL
-// support would allow everything.
+// security.mode can be set only cluster-wide.
 func TestSecurityMode_IsOfTheWholeCluster(t *testing.T) {
 	observe := func(r meta.Resource) controller.AlterConfigs {
 		return change(r, controller.ConfigSet, config.SecurityModeKey, config.SecurityObserve)
 	}
 	for name, c := range map[string]struct {
-		level   meta.FeatureLevel
 		command controller.AlterConfigs
 		refusal string
 	}{
-		"the cluster":   {meta.LevelSecurity, observe(meta.ClusterResource()), ""},
-		"one broker":    {meta.LevelSecurity, observe(meta.BrokerResource(1)), "set it for all brokers"},
-		"not finalised": {meta.LevelRemade, observe(meta.ClusterResource()), "holdfast cluster upgrade"},
-		"a mode of no sense": {meta.LevelSecurity, change(meta.ClusterResource(), controller.ConfigSet, config.SecurityModeKey, "on"),
+		"the cluster": {observe(meta.ClusterResource()), ""},
+		"one broker":  {observe(meta.BrokerResource(1)), "set it for all brokers"},
+		"a mode of no sense": {change(meta.ClusterResource(), controller.ConfigSet, config.SecurityModeKey, "on"),
 			"enforce"},
 	} {
-		w := levelled(t, c.level, meta.FeatureLevelMax)
+		w := newWorld(t, 1)
 		reply, err := w.do(c.command)
 		if err != nil && c.refusal == "" {
 			t.Fatal(err)

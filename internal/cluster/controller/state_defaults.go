@@ -20,9 +20,6 @@ type StateDefaults struct {
 }
 
 func (c StateDefaults) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelDeletion, "stating the defaults of a broker"); err != nil {
-		return Reply{}, err
-	}
 	if _, err := d.incarnation(c.Broker, c.Epoch); err != nil {
 		return Reply{}, err
 	}

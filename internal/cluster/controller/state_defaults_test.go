@@ -46,12 +46,8 @@ func isHeld(t config.Topic) bool {
 }
 
 func TestStateDefaults_NothingIsDeletedUntilAllHaveStated(t *testing.T) {
-	w := worldBelow(t, meta.LevelCompaction)
+	w := newWorld(t, 3)
 	w.plainTopic("t")
-	if _, err := w.do(controller.StateDefaults{Broker: 1, Epoch: w.epoch(1)}); err == nil {
-		t.Error("stated below the level")
-	}
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelDeletion})
 	for id, line := range []string{"log.retention.hours=1", "log.retention.ms=5", "log.retention.minutes=61"} {
 		if got := w.policyOf("t"); !isHeld(got) || got.RetentionMs != -1 {
 			t.Errorf("after %d of 3 have stated: %+v", id, got)
@@ -139,9 +135,9 @@ func TestStateDefaults_OneBrokersValueCountsAsItsFile(t *testing.T) {
 }
 
 func TestReplace_KeepsWhatProtects(t *testing.T) {
-	for _, level := range []meta.FeatureLevel{meta.LevelCompaction, meta.LevelDeletion} {
-		w := worldBelow(t, level)
-		for id := 1; id <= 3 && level == meta.LevelDeletion; id++ {
+	for _, stated := range []bool{false, true} {
+		w := newWorld(t, 3)
+		for id := 1; id <= 3 && stated; id++ {
 			w.state(id, "log.retention.ms=3000")
 		}
 		topic, cluster, one := w.plainTopic("t"), meta.ClusterResource(), meta.BrokerResource(2)
@@ -159,16 +155,16 @@ func TestReplace_KeepsWhatProtects(t *testing.T) {
 		replace(topic, "segment.ms=5")
 		for key, want := range map[string]bool{"log.retention.ms": true, "security.mode": true, "min.insync.replicas": true,
 			"log.cleaner.enable": true, "log.cleaner.threads": false, "max.connections": false,
-			"log.retention.bytes": level < meta.LevelDeletion} { // below LevelDeletion, a broker's file may have a lower value
+			"log.retention.bytes": !stated} { // a file that is not stated may have a lower value
 			if _, kept := w.image.Config(cluster)[key]; kept != want || strings.Contains(warning, key) != want {
-				t.Errorf("level %d: %s is kept: %t; %s", level, key, kept, warning)
+				t.Errorf("stated %t: %s is kept: %t; %s", stated, key, kept, warning)
 			}
 		}
 		if len(w.image.Config(one)) != 2 || len(w.image.Config(topic)) != 1 {
-			t.Errorf("level %d: broker %v, topic %v", level, w.image.Config(one), w.image.Config(topic))
+			t.Errorf("stated %t: broker %v, topic %v", stated, w.image.Config(one), w.image.Config(topic))
 		}
 		if replace(cluster, "log.retention.ms=1"); w.image.Config(cluster)["log.retention.ms"] != "1" {
-			t.Errorf("level %d: what is named does not change", level)
+			t.Errorf("stated %t: what is named does not change", stated)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // ReportTails is the command that records in the loss ledger the log tails that a broker's followers saved to files
-// before truncating them. It requires meta.LevelKeepsKnown.
+// before truncating them.
 type ReportTails struct {
 	Broker kafka.BrokerID    `json:"Broker"`
 	Epoch  kafka.BrokerEpoch `json:"Epoch"`
@@ -24,9 +24,6 @@ type Tail struct {
 }
 
 func (c ReportTails) decide(d *decision) (Reply, error) {
-	if refusal := d.needLevel(meta.LevelKeepsKnown, "an entry for records that were set aside"); refusal != nil {
-		return Reply{}, refusal
-	}
 	if _, refusal := d.incarnation(c.Broker, c.Epoch); refusal != nil {
 		return Reply{}, refusal
 	}

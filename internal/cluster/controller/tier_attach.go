@@ -40,9 +40,6 @@ func (d *decision) checkAttach(t RestoredTopic, n *naming) *Error {
 	if n.restored = t.SourceID; t.Attach == nil {
 		return nil
 	}
-	if err := d.needLevel(meta.LevelTiering, "attaching a tiered topic"); err != nil {
-		return err
-	}
 	isMalformed := func(x StoredRecords) bool { return !x.isWellFormed() }
 	switch id := t.SourceID; {
 	case d.image.Archive().IsOwned():

@@ -159,11 +159,11 @@ func newTier(image *meta.Image, id kafka.TopicIDPartition) meta.Tier {
 	return tier
 }
 
-// suitsTier reports whether the feature level allows the ages in an offered manifest, and whether the manifest lists
+// suitsTier reports whether the ages in an offered manifest are valid, and whether the manifest lists
 // every offset that the partition's replicas may have evicted. A leader that has not seen the first raise of Evictable
 // may offer a whole new upload, which is refused because it replaces the objects that were read back.
 func (d *decision) suitsTier(m *meta.Manifest) bool {
-	isDated := m.OldestAge > 0 && m.Chunks >= 0 && d.image.FeatureLevel() >= meta.LevelTiering
+	isDated := m.OldestAge > 0 && m.Chunks >= 0
 	if !isDated && (m.OldestAge != 0 || m.Chunks != 0) {
 		return false
 	}

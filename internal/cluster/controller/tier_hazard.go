@@ -1,10 +1,6 @@
 package controller
 
-import (
-	"strings"
-
-	"holdfast/internal/cluster/meta"
-)
+import "strings"
 
 // NoteHazard is the command that records a lifecycle rule which deletes or freezes the archive's objects. An empty
 // Hazard says that the store has no such rule. While a hazard is recorded, no topic becomes tiered and nothing is evicted.
@@ -19,9 +15,6 @@ func HazardText(hazard string) string {
 }
 
 func (c NoteHazard) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelTiering, "recording a lifecycle rule"); err != nil {
-		return Reply{}, err
-	}
 	a, err := d.ownedArchive(c.Claim, 0)
 	if err != nil {
 		return Reply{}, err

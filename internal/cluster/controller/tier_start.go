@@ -1,9 +1,6 @@
 package controller
 
-import (
-	"holdfast/internal/cluster/meta"
-	"holdfast/internal/protocol/kafka"
-)
+import "holdfast/internal/protocol/kafka"
 
 // RaiseStarts is the command with which leaders raise the log start offsets of tiered partitions. A partition's first
 // command creates its meta.Tier record. An item of an ended leader epoch is skipped without an error; the leader
@@ -20,9 +17,6 @@ type RaisedStart struct {
 }
 
 func (c RaiseStarts) decide(d *decision) (Reply, error) {
-	if err := d.needLevel(meta.LevelTiering, "tiered storage"); err != nil {
-		return Reply{}, err
-	}
 	if len(c.Partitions) > ArchiveStep {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "%d log start offsets at once, at most %d", len(c.Partitions), ArchiveStep)
 	}

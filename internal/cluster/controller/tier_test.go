@@ -201,8 +201,6 @@ func TestEndTiers(t *testing.T) {
 }
 
 func TestTiering_Refusals(t *testing.T) {
-	old := worldBelow(t, meta.LevelGuards)
-	old.wantSettingRefused("cluster upgrade", old.plainTopic("orders"), tieringOn)
 	bare := newWorld(t, 3)
 	bare.wantSettingRefused("archive init", bare.plainTopic("orders"), tieringOn)
 
@@ -249,14 +247,12 @@ func TestTiering_OutlastsDefaultsAndTheOldAlterConfigs(t *testing.T) {
 }
 
 func TestTiering_NeverFailsACopy(t *testing.T) {
-	for level, isKept := range map[meta.FeatureLevel]bool{meta.LevelGuards: false, meta.LevelTiering: true} {
-		w := worldBelow(t, level)
-		reply := w.mustDo(controller.BeginRestore{Last: true,
-			Topics: []controller.RestoredTopic{{Name: "orders", Partitions: 1, Replicas: 3,
-				Settings: map[string]string{config.RemoteStorageKey: "true"}}}})
-		if restored := w.image.TopicByName("orders"); restored == nil || config.TieringSwitches(restored.Configs).Enabled != isKept {
-			t.Errorf("at level %d without an archive: %+v", level, reply.Topics)
-		}
+	bare := newWorld(t, 3)
+	reply := bare.mustDo(controller.BeginRestore{Last: true,
+		Topics: []controller.RestoredTopic{{Name: "orders", Partitions: 1, Replicas: 3,
+			Settings: map[string]string{config.RemoteStorageKey: "true"}}}})
+	if restored := bare.image.TopicByName("orders"); restored == nil || !config.TieringSwitches(restored.Configs).Enabled {
+		t.Errorf("without an archive: %+v", reply.Topics)
 	}
 	w := newTieredWorld(t)
 	mirror := *w.image.TopicByName("orders")
@@ -267,26 +263,19 @@ func TestTiering_NeverFailsACopy(t *testing.T) {
 }
 
 func TestStateDefaults_LocalRetentionCountsOnceAllBrokersAgree(t *testing.T) {
-	w := worldBelow(t, meta.LevelGuards)
+	w := newWorld(t, 3)
 	w.plainTopic("orders")
 	file := fileOf(t, "log.local.retention.ms=1000")
 	report := func(id int, want int64) {
 		t.Helper()
-		w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id), Values: policy.FileValues(file, w.image)})
+		w.mustDo(controller.StateDefaults{Broker: kafka.BrokerID(id), Epoch: w.epoch(id), Values: file.StaticPolicy()})
 		if got := w.policyOf("orders").Tiering.LocalMs; got != want || policy.MustReportFile(file, kafka.BrokerID(id), w.image) {
 			t.Errorf("after the report of broker %d, the local retention is %d, want %d", id, got, want)
 		}
 	}
 	w.state(1)
 	w.state(2)
-	report(3, config.FollowsRetention)
-	for id := range 3 {
-		w.wantChange(kafka.ErrNone, meta.BrokerResource(kafka.BrokerID(id+1)), "log.local.retention.bytes=5")
-	}
-	if _, has := w.image.Stored().Values[config.LocalRetentionBytesDefaultKey]; has || len(w.image.Stated(3).Values) > 0 {
-		t.Errorf("an older controller does not know %v, or %v", w.image.Stored().Values, w.image.Stated(3).Values)
-	}
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelTiering})
+	w.state(3)
 	report(1, config.FollowsRetention)
 	report(2, config.FollowsRetention)
 	report(3, 1000)

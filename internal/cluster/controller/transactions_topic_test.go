@@ -1,11 +1,9 @@
 package controller_test
 
 import (
-	"strings"
 	"testing"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
@@ -23,19 +21,14 @@ func resultOf(w *world, command controller.Command) controller.TopicResult {
 }
 
 func TestTransactionsTopic_OnlyBrokersCreateIt(t *testing.T) {
-	const newest = meta.FeatureLevelMax
-	w := levelled(t, meta.LevelTransactions-1, newest, newest, newest)
+	w := newWorld(t, 3)
 	for _, name := range []string{kafka.TransactionsTopic, "__transaction.state"} {
 		if got := resultOf(w, create(topic(name, 1, 1, "cleanup.policy", "compact"))); got.Code != kafka.ErrInvalidTopicException {
 			t.Errorf("a client creates %s: %+v", name, got)
 		}
 	}
-	if got := resultOf(w, ownTopic); got.Code == kafka.ErrNone {
-		t.Errorf("below the level: %+v", got)
-	}
-	w.mustDo(controller.FinalizeLevel{Level: meta.LevelTransactions})
 	if got := resultOf(w, ownTopic); got.Code != kafka.ErrNone || got.ReplicationFactor != 3 {
-		t.Errorf("at the level: %+v", got)
+		t.Errorf("a broker creates it: %+v", got)
 	}
 	got := resultOf(w, controller.DeleteTopics{Topics: []controller.TopicRef{{Name: kafka.TransactionsTopic}}})
 	if got.Code != kafka.ErrPolicyViolation {
@@ -43,33 +36,12 @@ func TestTransactionsTopic_OnlyBrokersCreateIt(t *testing.T) {
 	}
 }
 
-// Older versions let a client create __transaction_state. The transactions feature level cannot be finalized until
-// that topic is deleted.
-func TestTransactionsTopic_OfAClient(t *testing.T) {
-	for _, name := range []string{kafka.TransactionsTopic, "__transaction.state"} {
-		w := levelled(t, meta.LevelTransactions-1, meta.FeatureLevelMax)
-		id := kafka.TopicID{9}
-		one := []kafka.BrokerID{1}
-		w.apply([]meta.Record{&meta.TopicRecord{ID: id, Name: name}, &meta.PartitionRecord{TopicID: id, Replicas: one, ISR: one, Leader: 1,
-			Directories: []kafka.DirectoryID{directory(1)}, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1}})
-		_, err := w.do(controller.FinalizeLevel{Level: meta.LevelTransactions})
-		if err == nil || !strings.Contains(err.Error(), "holdfast topic delete "+name) {
-			t.Errorf("%s: the level: %v", name, err)
-		}
-		if got := resultOf(w, controller.DeleteTopics{Topics: []controller.TopicRef{{Name: name}}}); got.Code != kafka.ErrNone {
-			t.Fatalf("%s is not deleted: %+v", name, got)
-		}
-		w.mustDo(controller.FinalizeLevel{Level: meta.LevelTransactions})
-	}
-}
-
 // If an operator gave __consumer_offsets more replicas than configured, __transaction_state gets as many, whichever
 // is created first.
 func TestTransactionsTopic_FollowsTheOffsets(t *testing.T) {
-	const newest = meta.FeatureLevelMax
 	offsets := create(topic(kafka.OffsetsTopic, 1, 4, "cleanup.policy", "compact"))
 	for _, order := range [][]controller.Command{{offsets, ownTopic}, {ownTopic, offsets, controller.EnsureReplication{}}} {
-		w := levelled(t, meta.LevelTransactions, newest, newest, newest, newest)
+		w := newWorld(t, 4)
 		for _, command := range order {
 			w.mustDo(command)
 		}

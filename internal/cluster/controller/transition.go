@@ -342,20 +342,6 @@ func (d *decision) incarnation(id kafka.BrokerID, epoch kafka.BrokerEpoch) (*met
 	return b, nil
 }
 
-// needLevel refuses what an older program in the cluster could not read.
-func (d *decision) needLevel(need meta.FeatureLevel, what string) *Error {
-	switch level := d.image.FeatureLevel(); {
-	case level >= need:
-	case need > meta.LevelReleased:
-		return refuse(kafka.ErrUnsupportedVersion, "%s needs feature level %d, but the cluster is at %d: when every broker runs "+
-			"this version, run `holdfast cluster upgrade`", what, need, level)
-	default:
-		return refuse(kafka.ErrUnsupportedVersion, "%s needs feature level %d, but the cluster is at %d: a registered broker runs an older version",
-			what, need, level)
-	}
-	return nil
-}
-
 // topicSettings are the settings of a topic in force.
 func (d *decision) topicSettings(t *meta.Topic) (config.Topic, error) {
 	if len(t.Configs) > 0 {

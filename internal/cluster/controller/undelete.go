@@ -52,15 +52,13 @@ func (d *decision) softDelete(t *meta.Topic, c DeleteTopics) {
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
 	state := t.Lifecycle
 	state.Deleted = &meta.Deletion{At: at, Until: until, By: kafka.Principal(clip(string(c.By)))}
-	if d.image.FeatureLevel() >= meta.LevelEmptyTopics {
-		state.Deleted.Incident = d.image.LastIncident() + 1 // The deletion is this decision's first entry; see incidentsOf.
-	}
+	state.Deleted.Incident = d.image.LastIncident() + 1 // The deletion is this decision's first entry; see incidentsOf.
 	d.emit(&meta.TopicLifecycle{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Lifecycle: state})
 }
 
 // keepsDeleted reports whether deleted topics are kept so that they can be undeleted.
 func (d *decision) keepsDeleted() bool {
-	return d.image.FeatureLevel() >= meta.LevelUndelete && d.settings().Growth.DeletedKeptFor > 0
+	return d.settings().Growth.DeletedKeptFor > 0
 }
 
 // directoryOf returns TopicRecord.Directory for a new topic. The result is empty unless another topic's directories
@@ -186,7 +184,7 @@ func (d *decision) purgeToMakeRoom() {
 	if d.added == 0 || kept.Topics == 0 {
 		return
 	}
-	partitions, replicas := d.image.PartitionCount()+d.added-partitionsMax(d.image), 0
+	partitions, replicas := d.image.PartitionCount()+d.added-ClusterPartitionsMax, 0
 	if most := config.LogsMax(d.in.OpenFiles) * len(d.image.Hosts()); most > 0 {
 		replicas = max(d.replicas, d.image.ReplicaCount()) + d.internalReserve() - most
 	}

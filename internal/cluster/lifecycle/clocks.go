@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -33,8 +32,7 @@ func (c *clocks) fillRequest(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 }
 
 // fillResponse runs on the controller. It records the sender's clock reading and adds the median of all clocks to
-// the heartbeat response. A broker of an older version sends no reading, and there is no median while such a broker
-// is live.
+// the heartbeat response.
 func (c *clocks) fillResponse(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out *wire.ReportHeartbeatResponse) {
 	if q.ClockShown < 0 || q.ClockBelieved < 0 || c.o.Quorum.Leader() != c.o.Registration.ID {
 		return
@@ -97,10 +95,6 @@ const clockRetryDelay = 10 * time.Millisecond
 // The broker needs that time before its first heartbeat, because opening logs and replicating both put timestamps
 // on segments.
 func (l *Lifecycle) AwaitClusterTime(ctx context.Context) {
-	// An older controller would treat the time request as a real heartbeat.
-	if l.o.Quorum.Image().FeatureLevel() < meta.LevelDeletion {
-		return
-	}
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.o.Settings().SessionTimeout)
 	defer cancel()
 	for !l.requestClusterTime(ctx) {

@@ -81,7 +81,7 @@ func NewFounder(o FounderOptions) (*Founder, error) {
 		return nil, fmt.Errorf("read the identity of the data directory: %w", err)
 	}
 	f.mu.state = founding.State{Broker: id.NodeID, Directory: id.DirectoryID, Role: o.Config.Role, Addresses: founding.Canonical(o.Config.Bootstrap),
-		Proposal: proposal, ClusterID: id.ClusterID, Founding: id.Founding, KeepsBrokers: true, Level: uint16(o.Level)}
+		Proposal: proposal, ClusterID: id.ClusterID, Founding: id.Founding, Level: uint16(o.Level)}
 	switch {
 	case id.Founded:
 		f.mu.state.Phase = founding.Founded
@@ -126,7 +126,8 @@ func (f *Founder) Probe(auth.Identity, *wire.FoundingProbeRequest) *wire.Foundin
 func encodeState(s founding.State) wire.FoundingState {
 	w := wire.NewFoundingState()
 	w.BrokerID, w.DirectoryID, w.Addresses, w.Phase, w.Role = int32(s.Broker), s.Directory, s.Addresses, wire.FoundingPhase(s.Phase), int8(s.Role)
-	w.KeepsBrokers, w.FeatureLevel, w.ProposedLevel = s.KeepsBrokers, int16(s.Level), int16(s.Proposal.Level)
+	w.KeepsBrokers = true // Without it, a proposer of 0.7.0 lists no brokers.
+	w.FeatureLevel, w.ProposedLevel = int16(s.Level), int16(s.Proposal.Level)
 	switch s.Phase {
 	case founding.Founded:
 		w.ClusterID, w.Founding = s.ClusterID, int64(s.Founding)
@@ -150,8 +151,7 @@ var errState = errors.New("its answer is not that of a Holdfast broker")
 
 func decodeState(w *wire.FoundingState) (founding.State, error) {
 	s := founding.State{Broker: kafka.BrokerID(w.BrokerID), Directory: w.DirectoryID, Role: kafka.Role(w.Role),
-		Addresses: slices.Clone(w.Addresses), Phase: founding.Phase(w.Phase), KeepsBrokers: w.KeepsBrokers,
-		Level: uint16(max(0, w.FeatureLevel))}
+		Addresses: slices.Clone(w.Addresses), Phase: founding.Phase(w.Phase), Level: uint16(max(0, w.FeatureLevel))}
 	if s.Phase > founding.Founded || s.Role > kafka.RoleController || s.Broker < 0 || s.Directory.IsZero() || len(s.Addresses) > founding.AddressesMax {
 		return s, errState
 	}

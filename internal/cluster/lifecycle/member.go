@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -34,18 +33,11 @@ func (l *Lifecycle) Register(ctx context.Context) (kafka.BrokerEpoch, error) {
 }
 
 func (l *Lifecycle) register(ctx context.Context) (controller.Reply, error) {
-	registration := l.o.Registration
 	var refused time.Time // first: before that there may have been no quorum for long
 	term := kafka.NoLeaderEpoch
 	for {
 		asked := l.o.Env.Clock.Now()
-		reply, err := l.o.Quorum.Submit(ctx, registration)
-		if registration.CacheKept && errors.Is(err, kafka.ErrInvalidRequest) {
-			// The controller's program is older and does not know the field. The feature level
-			// would say so, but is not known before there is a quorum.
-			registration.CacheKept = false
-			continue
-		}
+		reply, err := l.o.Quorum.Submit(ctx, l.o.Registration)
 		now := l.o.Env.Clock.Now()
 		was := term
 		term = l.o.Quorum.Describe().Term
@@ -165,8 +157,7 @@ var errNoLeader = errors.New("no leader of the metadata quorum is known")
 
 // heartbeat is that of this moment.
 func (l *Lifecycle) heartbeat(leave bool) controller.Heartbeat {
-	failed := l.o.Stopped() && l.o.Quorum.Image().FeatureLevel() >= meta.LevelReplication
-	return controller.Heartbeat{Broker: l.self, Epoch: l.Epoch(), Applied: l.o.Applied(), WantShutdown: leave || failed}
+	return controller.Heartbeat{Broker: l.self, Epoch: l.Epoch(), Applied: l.o.Applied(), WantShutdown: leave || l.o.Stopped()}
 }
 
 // beat sends one heartbeat to who leads, and to whom that one names instead.

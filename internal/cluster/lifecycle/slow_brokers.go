@@ -73,8 +73,8 @@ func (d *SlowBrokerMonitor) fillRequest(q *wire.ReportHeartbeatRequest) {
 	q.DiskRate, q.Stopping = disk.Rate, d.stopping.Load()
 }
 
-// recordReport passes the latencies in a received heartbeat to the slow broker detector. It skips a broker of an
-// older version, which reports no latencies, and a broker with a hung disk, which is fenced instead of demoted.
+// recordReport passes the latencies in a received heartbeat to the slow broker detector. It skips a heartbeat
+// without latencies, and a broker with a hung disk, which is fenced instead of demoted.
 func (d *SlowBrokerMonitor) recordReport(q *wire.ReportHeartbeatRequest) {
 	if q.WantFence {
 		d.hanging.Store(kafka.BrokerID(q.BrokerID), d.l.o.Env.Clock.Now())

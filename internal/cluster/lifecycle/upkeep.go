@@ -61,7 +61,7 @@ func (l *Lifecycle) runUpkeep(ctx context.Context) {
 
 // leadsSeveral reports whether this node is the controller of several brokers.
 func (l *Lifecycle) leadsSeveral(image *meta.Image) bool {
-	return l.sessions.leads() && len(image.Brokers()) >= 2 && image.FeatureLevel() >= meta.LevelReplication
+	return l.sessions.leads() && len(image.Brokers()) >= 2
 }
 
 // try submits a command of the upkeep. What fails is tried again the next time.

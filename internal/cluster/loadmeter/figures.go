@@ -67,7 +67,7 @@ func (f *Figures) WhyIncomplete(image *meta.Image, down map[kafka.BrokerID]time.
 		case b.Fenced:
 			return fmt.Sprintf("broker %d has been down for less than %s", b.ID, f.period)
 		case !reported:
-			return fmt.Sprintf("broker %d does not answer, has only just started, or runs an older version", b.ID)
+			return fmt.Sprintf("broker %d does not answer, or has only just started", b.ID)
 		case !r.BeganEmpty && r.MeasuredMs < f.period.Milliseconds():
 			return fmt.Sprintf("broker %d has been running for less than %s", b.ID, f.period)
 		}

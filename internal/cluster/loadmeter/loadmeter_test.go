@@ -77,7 +77,7 @@ func TestFigures_AreCompleteOnlyIfNoTrafficCanBeMissing(t *testing.T) {
 		"a silent broker without replicas": {reports: reports{1: old, 2: old}},
 		"a new broker with replicas":       {reports: reports{1: old, 2: added}},
 		"a broker that is long down":       {reports: reports{1: old}, down: period},
-		"an older broker":                  {reports: reports{1: old}, want: "broker 2 does not answer"},
+		"a silent broker":                  {reports: reports{1: old}, want: "broker 2 does not answer"},
 		"a restart":                        {reports: reports{1: old, 2: restarted}, want: "broker 2 has been running"},
 		"a broker that has just failed":    {reports: reports{1: old}, down: time.Second, want: "broker 2 has been down"},
 		"a new cluster":                    {reports: reports{1: added, 2: added}, want: "the brokers have been running"},

@@ -54,7 +54,7 @@ type PartitionRate struct {
 	Of  kafka.TopicIDPartition `json:"of"`
 	In  float32                `json:"in"`
 	Out float32                `json:"out"`
-	// FollowerOut is the part of Out that the broker served as a follower. Older brokers do not report it.
+	// FollowerOut is the part of Out that the broker served as a follower.
 	FollowerOut float32 `json:"follower_out,omitempty"`
 }
 

@@ -53,15 +53,12 @@ type Defaults struct {
 	// lowered lists the settings whose stored default may become less safe, because a broker has lowered its value
 	// since Read or Settled.
 	lowered []string
-	// isBelowTiering is true below meta.LevelTiering; see withoutLocalRetention.
-	isBelowTiering bool
 }
 
 // Read returns the Defaults in a metadata image.
 func Read(image *meta.Image) Defaults {
 	cluster := image.Config(meta.ClusterResource())
-	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster),
-		isBelowTiering: image.FeatureLevel() < meta.LevelTiering}
+	d := Defaults{Cluster: config.PolicyIn(cluster), Floor: config.FloorOf(cluster)}
 	if stored := image.Stored(); stored != nil {
 		d.Stored = Values{}
 		maps.Copy(d.Stored, stored.Values)
@@ -71,28 +68,9 @@ func Read(image *meta.Image) Defaults {
 		if stated := image.Stated(b.ID); stated != nil {
 			h.Unreported, h.File = false, stated.Values
 		}
-		if d.isBelowTiering {
-			h.Dynamic = withoutLocalRetention(h.Dynamic)
-		}
 		d.Hosts = append(d.Hosts, h)
 	}
 	return d
-}
-
-// withoutLocalRetention returns the values without the defaults of local retention. These defaults count only from
-// meta.LevelTiering on, because an older controller refuses a report that has them, and does not store them.
-func withoutLocalRetention(values Values) Values {
-	values = maps.Clone(values)
-	maps.DeleteFunc(values, func(key, _ string) bool { return config.IsLocalRetentionDefault(key) })
-	return values
-}
-
-// FileValues returns the values in a broker's configuration file that the broker reports to the controller.
-func FileValues(file *config.Broker, image *meta.Image) Values {
-	if image.FeatureLevel() < meta.LevelTiering {
-		return withoutLocalRetention(file.StaticPolicy())
-	}
-	return file.StaticPolicy()
 }
 
 // WithFile returns d as it is after broker `id` has reported the values in its configuration file.
@@ -113,10 +91,7 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*BrokerValues)) Defaul
 	}
 	next := d
 	next.Hosts, next.Stored = slices.Clone(d.Hosts), maps.Clone(d.Stored)
-	h := &next.Hosts[i]
-	if change(h); d.isBelowTiering {
-		h.File, h.Dynamic = withoutLocalRetention(h.File), withoutLocalRetention(h.Dynamic)
-	}
+	change(&next.Hosts[i])
 	for _, key := range next.Hosts[i].changedSince(d.Hosts[i]) {
 		if next.filesKeepLess(key, d) {
 			next.lowered = append(slices.Clip(next.lowered), key)

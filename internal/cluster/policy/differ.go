@@ -89,7 +89,7 @@ func (d Defaults) outcome(key string, who map[string][]kafka.BrokerID) string {
 	case d.Stored == nil && key == config.MinISRKey:
 		return "In force is the controller's, which can change with it"
 	case d.Stored == nil:
-		return "Each broker goes by its own value until the upgrade is finalised, and a leader deletes for all"
+		return "Each broker goes by its own value until the first defaults are stored, and a leader deletes for all"
 	case len(who[value]) > 0:
 		return fmt.Sprintf("In force is %s, as on %s", Text(key, value), brokersText(who[value]))
 	case value == d.stored(key):

@@ -8,7 +8,7 @@
 //
 // # Invariants
 //
-//  1. From meta.LevelDeletion on, the policy depends only on the metadata. The topic's own value comes first, then
+//  1. The policy depends only on the metadata. The topic's own value comes first, then
 //     the cluster's dynamic default, then the default from the configuration files. A broker's own file can only
 //     suspend deletion on that broker, until the file's values are in the metadata.
 //  2. The default from the files is the safest of the stored default and the values that brokers report. For min

@@ -13,9 +13,6 @@ import (
 // brokers `ids` stop counting, because they are removed, lost, or become controller-only. The records must be
 // committed in the same log entry as that change.
 func RecordsForDeparture(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
-	if image.FeatureLevel() < meta.LevelDeletion {
-		return nil
-	}
 	with := Read(image)
 	without := with.except(func(h BrokerValues) bool { return slices.Contains(ids, h.ID) })
 	set := func(key, value string) {

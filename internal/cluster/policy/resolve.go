@@ -63,8 +63,6 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 	d := Read(image)
 	b := d.ApplyTo(file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(self))))
 	switch {
-	case image.FeatureLevel() < meta.LevelDeletion:
-		return b
 	case d.Stored == nil && len(d.Unreported()) > 0:
 		return b.WithDeletionPaused(fmt.Sprintf("the cluster has not heard yet what the file of %s keeps. Start it, or remove it with "+
 			"`holdfast cluster unregister`", brokersText(d.Unreported())))
@@ -79,7 +77,7 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 // IsDeletionHeld reports whether the metadata forbids all brokers to delete data, regardless of their files:
 // deletion is paused, or the first defaults have yet to be stored.
 func IsDeletionHeld(image *meta.Image) bool {
-	return isPaused(image) || image.FeatureLevel() >= meta.LevelDeletion && image.Stored() == nil
+	return isPaused(image) || image.Stored() == nil
 }
 
 // ApplyTo returns a broker's configuration with its own defaults replaced by the cluster's defaults in force. It
@@ -95,7 +93,7 @@ func (d Defaults) ApplyTo(b *config.Broker) *config.Broker {
 // case if the metadata has different values for the broker or none, or if the stored defaults are out of date, for
 // example after a broker that never reported was removed.
 func MustReportFile(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
-	if image.FeatureLevel() < meta.LevelDeletion || !isHost(image, self) {
+	if !isHost(image, self) {
 		return false
 	}
 	return isFileUnreported(file, self, image) || !Read(image).IsSettled()
@@ -103,7 +101,7 @@ func MustReportFile(file *config.Broker, self kafka.BrokerID, image *meta.Image)
 
 func isFileUnreported(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	stated := image.Stated(self)
-	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, FileValues(file, image)))
+	return isHost(image, self) && (stated == nil || !maps.Equal(stated.Values, file.StaticPolicy()))
 }
 
 func isHost(image *meta.Image, id kafka.BrokerID) bool {

@@ -264,7 +264,7 @@ func (l *layout) whyContinuousWaits() string {
 		return l.whyBlocking(id)
 	}
 	isNewer := func(b *meta.Broker) bool { return b.Features > image.FeatureLevel() }
-	if image.FeatureLevel() < meta.LevelLoad || slices.ContainsFunc(image.Hosts(), isNewer) {
+	if slices.ContainsFunc(image.Hosts(), isNewer) {
 		return "the cluster is being upgraded: `holdfast cluster upgrade` finalises the upgrade"
 	}
 	if image.IsBalancing() {

@@ -39,7 +39,7 @@ type Disk struct {
 	Free  int64 `json:"Free"`
 	Total int64 `json:"Total"`
 	Full  bool  `json:"Full"` // Full is true if the broker refuses writes for lack of space.
-	// Wanted is the number of free bytes at which a full disk accepts writes again. An older broker reports 0.
+	// Wanted is the number of free bytes at which a full disk accepts writes again.
 	Wanted     int64 `json:"Wanted"`
 	LacksFiles bool  `json:"LacksFiles"` // LacksFiles is true if the limit on open files prevents the broker from opening some logs.
 	// Applied is the metadata offset that the broker had applied to its logs before it made the report.

@@ -16,8 +16,7 @@ const ListedMax = 1000
 
 // Status describes a reassignment plan for operators. It is the response to GET /v1/moves.
 type Status struct {
-	// Available is false if the feature level is too low for planned reassignments. Only reassignments that
-	// operators start run in that case.
+	// Available is always true. The commands and the console of 0.7.0 show no plan without it.
 	Available bool `json:"available"`
 	Balancing bool `json:"balancing"`
 	// Waits explains what a balance is waiting for. It is empty if the balance is not blocked.
@@ -28,9 +27,8 @@ type Status struct {
 	// TrafficKnown is true if the plan is based on traffic figures. Otherwise a balance spreads each topic evenly.
 	TrafficKnown bool `json:"traffic_known"`
 	// TrafficUnknown explains why there are no traffic figures. Package reassignmentsvc sets it, and Continuous too.
-	TrafficUnknown string `json:"traffic_unknown,omitempty"`
-	// Continuous is nil if the controller runs an older version.
-	Continuous *ContinuousStatus `json:"continuous,omitempty"`
+	TrafficUnknown string            `json:"traffic_unknown,omitempty"`
+	Continuous     *ContinuousStatus `json:"continuous,omitempty"`
 	// Hot lists the partitions whose traffic alone makes an even load impossible.
 	Hot []HotStatus `json:"hot_partitions,omitempty"`
 
@@ -82,10 +80,9 @@ type BrokerStatus struct {
 	RetainedReplicas int `json:"spares,omitempty"`
 	// Strays is the number of stray log directories. An operator must inspect them, because they may hold the only
 	// copy of lost records.
-	Strays int        `json:"strays,omitempty"`
-	Now    BrokerLoad `json:"now"`
-	After  BrokerLoad `json:"after"`
-	// Actual is nil if the controller runs an older version.
+	Strays int         `json:"strays,omitempty"`
+	Now    BrokerLoad  `json:"now"`
+	After  BrokerLoad  `json:"after"`
 	Actual *ActualLoad `json:"actual,omitempty"`
 }
 
@@ -153,7 +150,7 @@ type StuckStatus struct {
 // Status describes the plan for operators.
 func (p *Plan) Status() Status {
 	l := p.layout
-	s := Status{Available: l.in.Image.FeatureLevel() >= meta.LevelMoves, Balancing: l.in.Image.IsBalancing(), Brokers: l.brokerStatuses(),
+	s := Status{Available: true, Balancing: l.in.Image.IsBalancing(), Brokers: l.brokerStatuses(),
 		Retired: []kafka.BrokerID{}, Stuck: []StuckStatus{}, ReplaceAfterMs: l.in.Settings.ReplaceAfter.Milliseconds(),
 		RunningCount: len(p.Running), PlannedCount: len(p.Moves), StuckCount: len(p.Stuck)}
 	if l.in.Settings.ReplaceAfter < 0 {
@@ -376,10 +373,7 @@ type DeletedTopic struct {
 // DescribeDeletions reports how long deleted topics are kept, and which disks are too full to keep them. If `all`
 // is true, it also lists the deleted topics, oldest first.
 func DescribeDeletions(in Input, all bool) Deletions {
-	out := Deletions{Crowded: []kafka.BrokerID{}, Topics: []DeletedTopic{}}
-	if in.Image.FeatureLevel() >= meta.LevelUndelete {
-		out.KeptForMs = in.Settings.DeletedKeptFor.Milliseconds()
-	}
+	out := Deletions{KeptForMs: in.Settings.DeletedKeptFor.Milliseconds(), Crowded: []kafka.BrokerID{}, Topics: []DeletedTopic{}}
 	sizes := map[kafka.TopicID]int64{}
 	for _, id := range slices.Sorted(maps.Keys(in.Disks)) {
 		if in.Disks[id].IsOverPurgeLimit(in.Settings) {

@@ -14,15 +14,9 @@ import (
 // decisionsKept is how many decisions of continuous balancing the controller keeps for `cluster moves`.
 const decisionsKept = 20
 
-// isContinuous reports whether continuous balancing is switched on. A setting in a configuration file has no effect
-// until the feature level allows the budget to be stored.
-func isContinuous(image *meta.Image, settings config.Growth) bool {
-	return settings.Continuous.Enabled && image.FeatureLevel() >= meta.LevelLoad
-}
-
 func (c *Scheduler) continuousInput(image *meta.Image, settings config.Growth, now time.Time) reassignment.ContinuousInput {
 	s := settings.Continuous
-	return reassignment.ContinuousInput{Enabled: isContinuous(image, settings), Window: s.Window, BytesPerDay: s.BytesPerDay,
+	return reassignment.ContinuousInput{Enabled: settings.Continuous.Enabled, Window: s.Window, BytesPerDay: s.BytesPerDay,
 		BytesLeft: max(0, s.BytesPerDay-image.BalanceSpent(kafka.Timestamp(now.UnixMilli()))), Pending: c.continuous.Pending()}
 }
 

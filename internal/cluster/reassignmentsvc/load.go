@@ -27,7 +27,7 @@ func (m *Service) Load(ctx context.Context, figures bool) loadmeter.Status {
 	if figures {
 		s = m.figures(ctx, image).Status(image)
 	}
-	s.Continuous = isContinuous(image, settings)
+	s.Continuous = settings.Continuous.Enabled
 	return s
 }
 

@@ -13,7 +13,7 @@ import (
 func TestScheduler_ChoosesTheTrafficToPlanWith(t *testing.T) {
 	const period = 5 * time.Minute
 	settings := config.Growth{Continuous: config.ContinuousBalance{Window: 24 * time.Hour}}
-	idle, _, err := meta.Empty().Apply(0, []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.LevelLoad}})
+	idle, _, err := meta.Empty().Apply(0, []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.FeatureLevelMax}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func (m *Service) CheckRemovals(ctx context.Context, list []controller.Reassignm
 			}
 		}
 	}
-	if len(drops) == 0 || image.FeatureLevel() < meta.LevelMoves { // Brokers of older versions do not send disk reports.
+	if len(drops) == 0 {
 		return nil
 	}
 	staying := slices.DeleteFunc(slices.Clone(image.Hosts()), func(b *meta.Broker) bool { return !stays[b.ID] })

@@ -31,7 +31,7 @@ func ReaddReplicasCommand(t *meta.Topic, index kafka.PartitionIndex, holders ...
 func (m *Service) DataLossRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	image := m.o.Quorum.Image()
 	state, exists := image.Partition(id)
-	if !exists || image.FeatureLevel() < meta.LevelMoves { // Brokers of older versions do not send disk reports.
+	if !exists {
 		return ""
 	}
 	disks := m.disks(ctx, image, false)

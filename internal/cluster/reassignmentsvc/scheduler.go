@@ -71,10 +71,9 @@ func (c *Scheduler) Observe(image *meta.Image, settings config.Growth, now time.
 // Commands makes a new plan and returns the commands to submit now, in order.
 func (c *Scheduler) Commands(s View) []controller.Command { return c.commands(s, planOf(s.Input)) }
 
-// planOf makes a reassignment plan. It returns nil if there is nothing to reassign, or if the feature level does
-// not allow planned reassignments.
+// planOf makes a reassignment plan. It returns nil if there is nothing to reassign.
 func planOf(in reassignment.Input) *reassignment.Plan {
-	if in.Image.FeatureLevel() < meta.LevelMoves || !reassignment.HasWork(in) {
+	if !reassignment.HasWork(in) {
 		return nil
 	}
 	return reassignment.Make(in)
@@ -149,9 +148,6 @@ func isContinuousMove(m controller.PlannedReassignment) bool {
 // retainedCommands returns the commands that record which leaving brokers have the files of removed replicas. The metadata
 // must know that before a broker stops answering.
 func retainedCommands(s View) (list []controller.Command) {
-	if s.Image.FeatureLevel() < meta.LevelFailover {
-		return nil
-	}
 	for d := range s.Image.Departures() {
 		if disk := s.Disks[d.Broker]; d.Stage == meta.Leaving && disk != nil && d.Retains != (disk.RetainedCount() > 0) {
 			list = append(list, controller.NoteRetained{Broker: d.Broker, Retains: !d.Retains})

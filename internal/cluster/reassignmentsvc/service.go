@@ -155,9 +155,6 @@ func (m *Service) settings(image *meta.Image) config.Growth {
 
 func (m *Service) runPass(ctx context.Context) {
 	in := m.input()
-	if in.Image.FeatureLevel() < meta.LevelMoves {
-		return
-	}
 	if m.checkIfDue(ctx, in) {
 		in = m.input()
 	}

@@ -17,8 +17,7 @@ import (
 // modify `c`.
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
-	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.TierFindings, c.ProducerFindings,
-		a.members.encryptionFindings()),
+	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.TierFindings, c.ProducerFindings),
 		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(c.Topics), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
 	sum := newMarginAccumulator()

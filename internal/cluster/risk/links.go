@@ -50,14 +50,3 @@ func (a *assessment) voterLinkFinding(f Failure, up []kafka.BrokerID) finding.Fi
 	found.Commands = []string{awaitHealth}
 	return finding.BrokenLink.With(found)
 }
-
-// encryptionFindings names the members that have a connection with the legacy channel.
-func (m members) encryptionFindings() []finding.Finding {
-	ids := m.where(func(x Member) bool { return x.UsesLegacyChannel })
-	if len(ids) == 0 {
-		return nil
-	}
-	return []finding.Finding{finding.LegacyChannel.With(finding.Finding{Severity: finding.Warning,
-		Text: "some connections of " + brokers(ids, "and") + " with other brokers are encrypted without TLS",
-		Why:  "the other side has not offered TLS", Fix: "upgrade every broker, and finalise the upgrade"})}
-}

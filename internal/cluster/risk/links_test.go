@@ -36,12 +36,3 @@ func TestAssess_CountsLinks(t *testing.T) {
 		}
 	}
 }
-
-func TestAssess_NamesTheBrokersWithALegacyChannel(t *testing.T) {
-	c := with(cluster("a", "b", "c"), ids{1, 2, 3})
-	c.Members[1].UsesLegacyChannel = true
-	found := risk.Assess(c).Findings
-	if len(found) != 1 || found[0].Kind != finding.LegacyChannel || !strings.Contains(found[0].Text, "of broker 2 ") {
-		t.Errorf("findings: %+v", found)
-	}
-}

@@ -37,9 +37,6 @@ type State struct {
 	ClusterID kafka.ClusterID
 	// Founding is that of a Founded directory, see kafka.Founding.
 	Founding kafka.Founding
-	// KeepsBrokers: the program keeps the brokers of a proposal. An older one does not,
-	// and nobody notes them then.
-	KeepsBrokers bool
 	// Level is the newest metadata feature level that the program knows; 0: it does not say.
 	Level uint16
 }

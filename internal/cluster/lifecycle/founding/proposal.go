@@ -26,7 +26,7 @@ type Proposal struct {
 	Voters []Voter
 	// Brokers are those that will hold partitions, with a vote and without, in the order of
 	// broker ids. The cluster counts on them from the beginning. None: an older version
-	// takes part, or nobody else.
+	// stored the proposal, or nobody else takes part.
 	Brokers []Voter
 	// Level is the metadata feature level that the cluster begins with, which all founders
 	// know. 0: one of them does not say what it knows.
@@ -171,14 +171,10 @@ func votersOf(brokers []State) []Voter {
 	return ChooseVoters(all, min(len(all), VotersMax))
 }
 
-// brokersOf are those that will hold partitions, among brokers that found a cluster. Each has
-// to keep the list: what the cluster begins with is the same everywhere.
+// brokersOf are those that will hold partitions, among brokers that found a cluster.
 func brokersOf(founders []State) (list []Voter) {
 	for _, s := range founders {
 		v := Voter{Broker: s.Broker, Directory: s.Directory}
-		if !s.KeepsBrokers {
-			return nil
-		}
 		if s.Role.HoldsPartitions() && !slices.Contains(list, v) {
 			list = append(list, v)
 		}

@@ -176,8 +176,6 @@ func obstacle(m Input, b *meta.Broker) Reason {
 	switch {
 	case !b.Role.HoldsPartitions():
 		return OnlyController
-	case m.Image.FeatureLevel() < meta.LevelDemotion:
-		return NotUpgraded
 	case m.Image.DemotionOf(b.ID).IsProtected(m.stamp()):
 		return Promoted
 	case controller.IsDemotionBlocked(m.Image, b.ID):

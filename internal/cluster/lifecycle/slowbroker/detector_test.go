@@ -21,9 +21,9 @@ type fixture struct {
 	slowbroker.Input
 }
 
-func newFixture(t *testing.T, level meta.FeatureLevel) *fixture {
+func newFixture(t *testing.T) *fixture {
 	c := &fixture{t: t, Input: slowbroker.Input{Image: meta.Empty(), Now: time.Unix(1e9, 0), Limit: 50 * ms, MaxReportAge: time.Second}}
-	c.apply(controller.Found(kafka.ClusterID{1}, level)...)
+	c.apply(controller.Found(kafka.ClusterID{1}, meta.FeatureLevelMax)...)
 	for id := range kafka.BrokerID(5) {
 		c.apply(&meta.Broker{ID: id + 1})
 	}
@@ -84,7 +84,7 @@ func TestJudge_WhoIsSlow(t *testing.T) {
 		{[]slowbroker.Report{{Disk: 200 * ms, Rate: 11e6}, {Rate: 6e6}, fast}, true, ""},
 		{[]slowbroker.Report{sick, {Disk: 100 * ms}, fast, fast, fast}, true, slowbroker.AnotherDemoted},
 	} {
-		c := newFixture(t, meta.LevelDemotion)
+		c := newFixture(t)
 		c.pass(7, false, x.reports...)
 		c.pass(1, x.demoted, x.reports...)
 		c.wantReason(x.reason)
@@ -92,7 +92,7 @@ func TestJudge_WhoIsSlow(t *testing.T) {
 }
 
 func TestJudge_Probation(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	for _, seconds := range []int{60, 120} {
 		c.pass(300, false, fast, fast, fast)
 		c.pass(8, true, sick, fast, fast)
@@ -107,7 +107,7 @@ func TestJudge_Probation(t *testing.T) {
 }
 
 func TestJudge_ADistantBrokerReturnsUnlessItHoversAtTheLimit(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	c.pass(8, true, slowbroker.Report{Link: 75 * ms}, fast, fast)
 	for range 5 {
 		c.pass(100, true, slowbroker.Report{Link: 46 * ms, Disk: ms}, fast, fast)
@@ -117,18 +117,15 @@ func TestJudge_ADistantBrokerReturnsUnlessItHoversAtTheLimit(t *testing.T) {
 }
 
 func TestJudge_Obstacles(t *testing.T) {
-	c := newFixture(t, meta.LevelUndelete)
-	c.pass(20, false, sick, fast, fast)
-	c.wantReason(slowbroker.NotUpgraded)
-	c.apply(&meta.FeatureLevelRecord{Level: meta.LevelDemotion},
-		&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
+	c := newFixture(t)
+	c.apply(&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
 	c.pass(3599, false, sick, fast, fast)
 	c.wantReason(slowbroker.Promoted)
 	c.pass(1, true, sick, fast, fast)
 }
 
 func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	c.pass(8, true, sick, fast, slowbroker.Report{Leaving: true})
 	c.Detector = slowbroker.Detector{}
 	if c.pass(1, true, sick, fast); len(c.Image.Demoted().Departing) != 1 {
@@ -140,7 +137,7 @@ func TestJudge_ANewControllerKeepsWhoGoes(t *testing.T) {
 }
 
 func TestJudge_APromotionEnds(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	c.apply(&meta.Demotion{Broker: 1, Rank: meta.PromotedByHand, Since: kafka.Timestamp(c.Now.UnixMilli())})
 	if c.pass(3600, false, fast, fast, fast); c.Image.DemotionOf(1).Rank != meta.Regular {
 		t.Error(c.Image)
@@ -148,7 +145,7 @@ func TestJudge_APromotionEnds(t *testing.T) {
 }
 
 func TestJudge_StallsAgainAndAgain(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	for range 20 {
 		c.pass(3, false, sick, fast, fast)
 		c.pass(27, false, fast, fast, fast)
@@ -161,7 +158,7 @@ func TestJudge_StallsAgainAndAgain(t *testing.T) {
 }
 
 func TestJudge_OldEvidenceDemotesOnce(t *testing.T) {
-	c := newFixture(t, meta.LevelDemotion)
+	c := newFixture(t)
 	c.pass(30, true, sick, fast, fast)
 	c.Limit = 0
 	c.pass(1, false, fast, fast, fast)

@@ -123,7 +123,7 @@ func (j *Evaluator) MetadataUpdate(m Input) controller.Command {
 		}
 	}
 	j.differsSince = differs
-	if slices.Equal(next, noted) || m.Image.FeatureLevel() < meta.LevelReach {
+	if slices.Equal(next, noted) {
 		return nil
 	}
 	return controller.NoteBrokenLinks{Pairs: next}
