@@ -49,7 +49,7 @@ func (n *Node) connect() (err error) {
 	if err != nil {
 		return err
 	}
-	n.encryption.WithoutTLS, n.encryption.PlainProbes = n.o.Level < meta.LevelBrokerTLS, n.o.PlainProbes
+	n.encryption.PlainProbes = n.o.PlainProbes
 	n.peers = peer.New(peer.Options{Env: n.o.Env, Log: n.o.Log, Secret: n.secretNow, Self: n.identity, Trusted: c.NetworkTrusted,
 		Epoch: n.epochOf, Lost: n.lost, Met: n.met, LeftBehind: n.leftBehind, Troubled: n.suspectLink, Encryption: &n.encryption,
 		Greeted: func(nonce auth.Nonce) bool { return n.door.Greeted(nonce) }, Greets: func(nonce auth.Nonce) { n.door.Greets(nonce) }})
@@ -57,13 +57,6 @@ func (n *Node) connect() (err error) {
 	n.door = api.NewDoor(api.DoorOptions{Self: n.identity, Secret: n.secretNow, Trusted: c.NetworkTrusted,
 		Rand: n.o.Env.Rand, Log: n.o.Log, Services: n.services(), Proven: n.proven, Arrived: n.noteArrival, Encryption: &n.encryption})
 	return nil
-}
-
-// requireTLS ends the use of the legacy channel once the metadata shows that no member needs it.
-func (n *Node) requireTLS(image *meta.Image) {
-	if image.FeatureLevel() >= meta.LevelBrokerTLS {
-		n.encryption.RequireTLS()
-	}
 }
 
 func (n *Node) askAddress(ctx context.Context, address string, q *wire.FoundingProbeRequest, r *wire.FoundingProbeResponse) error {

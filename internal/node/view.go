@@ -75,9 +75,8 @@ func (n *Node) outline(image *meta.Image) admin.View {
 // demoted broker.
 func (n *Node) facts() brokerfacts.Facts {
 	return brokerfacts.Facts{
-		Machine:           n.o.Config.Machine,
-		AccessSettings:    accessSettings(n.o.Config, n.dir.Identity().ClusterID),
-		UsesLegacyChannel: n.encryption.UsesLegacy(),
+		Machine:        n.o.Config.Machine,
+		AccessSettings: accessSettings(n.o.Config, n.dir.Identity().ClusterID),
 	}
 }
 

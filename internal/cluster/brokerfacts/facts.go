@@ -22,8 +22,6 @@ type Facts struct {
 	Diverged DivergedReplicas `json:"diverged,omitzero"`
 	// BrokerLinks lists the links to other members that are not known to be healthy, and the links to fenced members.
 	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
-	// UsesLegacyChannel is true while a connection with another broker is encrypted without TLS.
-	UsesLegacyChannel bool `json:"uses_legacy_channel,omitempty"`
 }
 
 // Printable returns a copy in which control characters are escaped in the fields that findings quote.

@@ -88,9 +88,6 @@ var (
 	VotersDown = risks.declare(Kind{Code: "voters-down", Severity: CanStop, Others: []Severity{Stopped},
 		Meaning: "One more failure would take down most controllers.",
 		Remedy:  "Start those that are down."})
-	LegacyChannel = risks.declare(Kind{Code: "legacy-channel", Severity: Warning,
-		Meaning: "Some [connections between brokers](security.md#connections-between-brokers) are encrypted without TLS.",
-		Remedy:  "[Upgrade every broker](../guide/upgrade.md#upgrade-to-a-new-version)."})
 )
 
 // These kinds are in the section "Advice".

@@ -76,11 +76,10 @@ func (c *connection) prove(want kafka.BrokerID) error {
 		return err
 	}
 	c.self = p.o.Self()
-	hello := auth.Hello{Identity: c.self, Sealed: !p.o.Trusted && !config.IsLoopback(c.nc.RemoteAddr().String())}
+	hello := auth.Hello{Identity: c.self, Sealed: !p.o.Trusted && !config.IsLoopback(c.nc.RemoteAddr().String()), TLS: true}
 	if p.o.Encryption.PlainProbes && c.l.key.purpose == probing {
 		hello.Sealed = false
 	}
-	hello.TLS = p.o.Encryption.Mode()
 	p.o.Env.Rand.Read(hello.Nonce[:])
 	if p.o.Greets != nil {
 		p.o.Greets(hello.Nonce)
@@ -90,7 +89,7 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	var challenge wire.BrokerHelloResponse
 	err := c.ask(wire.KeyBrokerHello, &wire.BrokerHelloRequest{BrokerID: int32(hello.Broker), ClusterID: hello.Cluster,
 		Nonce: hello.Nonce[:], Sealed: hello.Sealed, Founding: int64(hello.Founding), Probe: c.l.key.purpose == probing,
-		TLS: hello.TLS.Offers()}, &challenge)
+		TLS: hello.TLS}, &challenge)
 	if err != nil {
 		return err
 	}
@@ -112,7 +111,7 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	if copy(got.Nonce[:], challenge.Nonce) != len(got.Nonce) || len(challenge.Nonce) != len(got.Nonce) {
 		return auth.ErrProof
 	}
-	got.TLS = auth.OfferOf(challenge.TLS)
+	got.TLS = challenge.TLS
 	proof, err := machine.Challenged(got)
 	if err != nil {
 		if refused, ok := errors.AsType[*auth.RefusedError](err); ok && !noticed {
@@ -150,14 +149,8 @@ func (c *connection) exchangeProofs(machine *auth.Initiator, proof auth.Proof) (
 	if c.other, err = machine.Proved(theirs); err != nil {
 		return err
 	}
-	stream := c.stream
-	if channel := machine.Channel(); channel != nil {
-		if stream, err = c.l.p.o.Encryption.Legacy(c.nc, channel, c.gone); err != nil {
-			return err
-		}
-	}
-	if err := c.switchTo(stream); err != nil {
-		return err
+	if c.in.Buffered() > 0 { // nothing was asked since
+		return auth.ErrAltered
 	}
 	c.proven = c.ticks.Now()
 	c.heard.Store(c.proven)

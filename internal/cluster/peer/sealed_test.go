@@ -121,21 +121,27 @@ func TestPeers_ARelayChangesNothing(t *testing.T) {
 // TestPeers_ARelayTalksNobodyIntoPlainWords: it tells each broker that the other one
 // wants nothing sealed.
 func TestPeers_ARelayTalksNobodyIntoPlainWords(t *testing.T) {
-	for _, trusted := range [][2]bool{{false, false}, {true, false}, {false, true}} {
+	for trusted, want := range map[[2]bool]error{
+		{false, false}: kafka.ErrSaslAuthenticationFailed, // The proofs cover the wishes.
+		{false, true}:  kafka.ErrUnsupportedVersion,       // Broker 2 agrees to no TLS.
+		{true, false}:  nil,                               // Any error: broker 2 waits for TLS, and gets a plain proof.
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, r := between(t, trusted)
-			a.policy.WithoutTLS = true
 			changed := 0
 			r.set(func(_ kafka.BrokerID, sent []byte) []byte {
 				hello := binary.BigEndian.Uint16(sent[4:]) == uint16(wire.KeyBrokerHello)
-				if wish := &sent[len(sent)-2]; (hello || bytes.Contains(sent, []byte("PLAINTEXT"))) && *wish == 1 {
+				wish := &sent[len(sent)-2]
+				if bytes.HasSuffix(sent, tlsOffer) {
+					wish = &sent[len(sent)-len(tlsOffer)-1]
+				}
+				if (hello || bytes.Contains(sent, []byte("PLAINTEXT"))) && *wish == 1 {
 					*wish = 0
 					changed++
 				}
 				return sent
 			})
-			var code kafka.ErrorCode
-			if _, err := a.submit(2, "x", time.Second); !errors.As(err, &code) || code != kafka.ErrSaslAuthenticationFailed {
+			if _, err := a.submit(2, "x", time.Second); err == nil || want != nil && !errors.Is(err, want) {
 				t.Errorf("trusted %v: %v", trusted, err)
 			}
 			if changed == 0 || b.submits > 0 {
@@ -145,15 +151,15 @@ func TestPeers_ARelayTalksNobodyIntoPlainWords(t *testing.T) {
 	}
 }
 
-// TestPeers_NothingSlipsInBehindTheProof: what arrives together with the proof, and is
+// TestPeers_NothingSlipsInBehindTheProof: what arrives together with the last plain message of the handshake, and is
 // not sealed, is not the broker's.
 func TestPeers_NothingSlipsInBehindTheProof(t *testing.T) {
 	for _, trusted := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, r := between(t, [2]bool{trusted, trusted})
-			a.policy.WithoutTLS = true // With TLS, the proof is encrypted too.
+			lastPlain := map[bool]kafka.APIKey{false: wire.KeyBrokerHello, true: wire.KeyBrokerProof}[trusted]
 			r.set(func(_ kafka.BrokerID, sent []byte) []byte {
-				if binary.BigEndian.Uint16(sent[4:]) != uint16(wire.KeyBrokerProof) {
+				if binary.BigEndian.Uint16(sent[4:]) != uint16(lastPlain) {
 					return sent
 				}
 				r.change = nil

@@ -17,44 +17,6 @@ import (
 	"holdfast/internal/security/auth/seal"
 )
 
-func (n *node) setMode(m auth.TLSMode) {
-	if n.policy.WithoutTLS = m == auth.TLSUnsupported; m == auth.TLSRequired {
-		n.policy.RequireTLS()
-	}
-}
-
-func TestPeers_ChooseTheirEncryption(t *testing.T) {
-	const old, offers, requires = auth.TLSUnsupported, auth.TLSOffered, auth.TLSRequired
-	for _, c := range []struct {
-		dials, answers      auth.TLSMode
-		isTrusted, isLegacy bool
-		want                error
-	}{
-		{dials: offers, answers: offers}, {dials: offers, answers: requires}, {dials: requires, answers: offers},
-		{dials: old, answers: offers, isLegacy: true}, {dials: offers, answers: old, isLegacy: true},
-		{dials: old, answers: requires, want: kafka.ErrInconsistentClusterID},
-		{dials: requires, answers: old, want: kafka.ErrUnsupportedVersion},
-		{dials: old, answers: requires, isTrusted: true}, {dials: requires, answers: requires, isTrusted: true},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			a, b, r := between(t, [2]bool{c.isTrusted, c.isTrusted})
-			a.setMode(c.dials)
-			b.setMode(c.answers)
-			_, err := a.submit(2, "a record", time.Second)
-			isReadable := bytes.Contains(r.seen.Bytes(), []byte("a record"))
-			if !errors.Is(err, c.want) || isReadable != c.isTrusted {
-				t.Errorf("%+v: readable %t, error %v", c, isReadable, err)
-			}
-			if a.policy.UsesLegacy() != c.isLegacy || b.policy.UsesLegacy() != c.isLegacy {
-				t.Errorf("%+v: legacy %t and %t", c, a.policy.UsesLegacy(), b.policy.UsesLegacy())
-			}
-			if refused, ok := errors.AsType[*auth.RefusedError](err); ok && c.dials == old && refused.Cluster != x {
-				t.Errorf("an old `cluster recover` finds cluster %s in the refusal", refused.Cluster)
-			}
-		})
-	}
-}
-
 func TestPeers_ReplaceAConnectionBeforeItsKeysAreUsedUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b, _ := between(t, [2]bool{})
@@ -73,34 +35,48 @@ func TestPeers_ReplaceAConnectionBeforeItsKeysAreUsedUp(t *testing.T) {
 	})
 }
 
+// tlsOffer is how a BrokerHello request or response ends whose only tag is TLS.
+var tlsOffer = []byte{1, 2, 1, 1}
+
 // stripOffer removes the tag TLS from a BrokerHello request or response that has no other tag.
-func stripOffer(_ kafka.BrokerID, sent []byte) []byte {
-	if frame, ok := bytes.CutSuffix(sent, []byte{1, 2, 1, 1}); ok {
+func stripOffer(sent []byte) []byte {
+	if frame, ok := bytes.CutSuffix(sent, tlsOffer); ok {
 		binary.BigEndian.PutUint32(frame, uint32(len(frame)-3))
 		return append(frame, 0)
 	}
 	return sent
 }
 
-// Stripping the offer works until one of the brokers learns the feature level. That ends the connection, and no new one is made.
-func TestPeers_ARelayThatStripsTheOfferGetsNowhere(t *testing.T) {
-	for side, want := range []error{kafka.ErrUnsupportedVersion, kafka.ErrInconsistentClusterID} {
+// A side that offers no TLS is refused where the connection has to be encrypted, and only there.
+func TestPeers_RefuseWhoOffersNoTLS(t *testing.T) {
+	for _, c := range []struct {
+		lacks     kafka.BrokerID // whose offer does not arrive
+		isTrusted bool
+		want      error
+	}{
+		{lacks: 1, want: kafka.ErrInconsistentClusterID}, {lacks: 2, want: kafka.ErrUnsupportedVersion}, {lacks: 1, isTrusted: true},
+	} {
 		synctest.Test(t, func(t *testing.T) {
-			a, b, r := between(t, [2]bool{})
-			r.set(stripOffer)
-			if _, err := a.submit(2, "before", time.Second); err != nil || !a.policy.UsesLegacy() {
-				t.Fatalf("the relay has stripped nothing: %v", err)
+			a, b, r := between(t, [2]bool{c.isTrusted, c.isTrusted})
+			r.set(func(from kafka.BrokerID, sent []byte) []byte {
+				if from != c.lacks {
+					return sent
+				}
+				return stripOffer(sent)
+			})
+			_, err := a.submit(2, "a record", time.Second)
+			isReadable := bytes.Contains(r.seen.Bytes(), []byte("a record"))
+			if !errors.Is(err, c.want) || isReadable != c.isTrusted || (b.submits > 0) != c.isTrusted {
+				t.Errorf("%+v: readable %t, %d commands came, error %v", c, isReadable, b.submits, err)
 			}
-			[]*node{a, b}[side].policy.RequireTLS()
-			time.Sleep(time.Second)
-			if a.policy.UsesLegacy() || b.policy.UsesLegacy() {
-				t.Errorf("side %d: the legacy channel stays open", side)
+			if err != nil && !strings.Contains(err.Error(), "to holdfast 0.7.0 first") {
+				t.Errorf("%+v: the refusal names no remedy: %v", c, err)
 			}
-			if _, err := a.submit(2, "after", time.Second); !errors.Is(err, want) || b.submits != 1 {
-				t.Errorf("side %d: %d commands came: %v", side, b.submits, err)
+			if refused, ok := errors.AsType[*auth.RefusedError](err); ok && c.lacks == 1 && refused.Cluster != x {
+				t.Errorf("an old `cluster recover` finds cluster %s in the refusal", refused.Cluster)
 			}
 			r.set(nil)
-			if _, err := a.submit(2, "without the relay", time.Second); err != nil {
+			if _, err := a.submit(2, "with the offer", time.Second); err != nil {
 				t.Error(err)
 			}
 		})

@@ -9,16 +9,15 @@
 //	initiator                                      responder
 //	Hello{broker, cluster, nonce, sealed, TLS} ->
 //	                                           <-  Challenge{broker, cluster, listener, nonce, sealed, TLS}
-//	TLS, if one wants it sealed and both offer <-> TLS
+//	TLS, if one wants it sealed                <-> TLS
 //	Proof (role initiator)                     ->  verified first
 //	verified                                   <-  Proof (role responder)
-//	legacy Channel, if sealed without TLS      <-> Channel
 //
 // Invariants
 //
 //  1. A proof covers the role, both nonces, both broker ids, both cluster ids, the
 //     name of the listener, who wants encryption and the TLS session: none of it can be exchanged for
-//     another. The keys of the legacy channel come from the same, and from the secret.
+//     another.
 //  2. The initiator proves itself first. Nobody makes the responder compute
 //     anything that is of use on another connection.
 //     A founding of the cluster that is no longer the first one is among it.

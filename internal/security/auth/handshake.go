@@ -4,7 +4,6 @@ import (
 	"crypto/hmac"
 	"fmt"
 
-	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -14,7 +13,8 @@ type Hello struct {
 	Nonce Nonce // never used before
 	// Sealed: the initiator says nothing plainly on this connection.
 	Sealed bool
-	TLS    TLSMode
+	// TLS: the initiator offers TLS. Without the offer, a connection that has to be sealed is refused.
+	TLS bool
 }
 
 // Challenge answers a Hello.
@@ -24,7 +24,8 @@ type Challenge struct {
 	Nonce    Nonce  // never used before
 	// Sealed: the responder says nothing plainly on this connection.
 	Sealed bool
-	TLS    TLSMode
+	// TLS: the responder agrees to TLS.
+	TLS bool
 }
 
 // ErrSameID is the code of a refusal because both sides have one broker id.
@@ -63,7 +64,6 @@ var ErrProof = &RefusedError{Code: kafka.ErrSaslAuthenticationFailed,
 type Initiator struct {
 	signing
 	want kafka.BrokerID
-	mode TLSMode
 }
 
 // signing is what both machines are made of.
@@ -79,16 +79,6 @@ func (s *signing) verify(r role, p Proof) bool {
 	return hmac.Equal(want[:], p[:]) // in constant time
 }
 
-// channel makes the keys of a connection whose other side has proved itself.
-func (s *signing) channel(own, other role) *Channel {
-	invariant.Check(s.state == accepted, "a channel to somebody who has proved nothing")
-	s.state = over
-	if s.t.tls || !s.t.isEncrypted() {
-		return nil
-	}
-	return &Channel{out: newLane(s.t.key(s.secret, own)), in: newLane(s.t.key(s.secret, other))}
-}
-
 // state is how far a handshake has come.
 type state uint8
 
@@ -97,14 +87,13 @@ const (
 	greeted
 	unbound // TLS is agreed on, and has not begun
 	proven
-	accepted // the other side has proved itself
 	over
 )
 
 // Start begins a handshake by sending own to the broker want, or to any when want
 // is NoBroker.
 func Start(secret Secret, own Hello, want kafka.BrokerID) *Initiator {
-	i := &Initiator{signing: signing{secret: secret, state: greeted, prove: transcript.prove}, want: want, mode: own.TLS}
+	i := &Initiator{signing: signing{secret: secret, state: greeted, prove: transcript.prove}, want: want}
 	i.t.initiator, i.t.nonces[0], i.t.sealed[0] = own.Identity, own.Nonce, own.Sealed
 	return i
 }
@@ -136,9 +125,9 @@ func (i *Initiator) Challenged(c Challenge) (Proof, error) {
 		return Proof{}, err
 	}
 	i.t.responder, i.t.nonces[1], i.t.sealed[1], i.t.listener = c.Identity, c.Nonce, c.Sealed, c.Listener
-	if !i.chooseEncryption(i.mode, c.TLS) {
+	if !i.chooseEncryption(c.TLS) {
 		// Not the code that Answer uses: an outdated broker at a bootstrap address must not keep this one from starting.
-		return Proof{}, refuseLegacy(kafka.ErrUnsupportedVersion, self.Broker)
+		return Proof{}, refuseWithoutTLS(kafka.ErrUnsupportedVersion, self.Broker)
 	}
 	if i.NeedsTLS() {
 		return Proof{}, nil
@@ -154,13 +143,8 @@ func (i *Initiator) Proved(p Proof) (Identity, error) {
 	if !ok {
 		return Identity{}, ErrProof
 	}
-	i.state = accepted
 	return i.t.responder, nil
 }
-
-// Channel is what everything after the responder's proof goes through, nil when
-// both sides speak plainly or use TLS. It is asked for once, after Proved has succeeded.
-func (i *Initiator) Channel() *Channel { return i.channel(roleInitiator, roleResponder) }
 
 // Responder is the side that was connected to. It is used once: Answer, Bind if it NeedsTLS, Proved.
 type Responder struct{ signing }
@@ -187,9 +171,9 @@ func Answer(secret Secret, own Challenge, h Hello) (*Responder, error) {
 	}
 	r := &Responder{signing{secret: secret, state: greeted, prove: transcript.prove}}
 	r.t = transcript{initiator: h.Identity, responder: self, nonces: [2]Nonce{h.Nonce, own.Nonce}, sealed: [2]bool{h.Sealed, own.Sealed}, listener: own.Listener}
-	if !r.chooseEncryption(own.TLS, h.TLS) {
+	if !r.chooseEncryption(h.TLS) {
 		// The `cluster recover` of earlier releases takes this code for a running cluster, and an unknown one for a dead cluster.
-		return nil, refuseLegacy(kafka.ErrInconsistentClusterID, self.Broker)
+		return nil, refuseWithoutTLS(kafka.ErrInconsistentClusterID, self.Broker)
 	}
 	return r, nil
 }
@@ -209,13 +193,8 @@ func (r *Responder) Proved(p Proof) (Identity, Proof, error) {
 	if !ok {
 		return Identity{}, Proof{}, ErrProof
 	}
-	r.state = accepted
 	return r.t.initiator, r.prove(r.t, r.secret, roleResponder), nil
 }
-
-// Channel is what everything after the responder's proof goes through, nil when
-// both sides speak plainly or use TLS. It is asked for once, after Proved has succeeded.
-func (r *Responder) Channel() *Channel { return r.channel(roleResponder, roleInitiator) }
 
 // foreign reports whether two brokers belong to different clusters. One that
 // belongs to none yet may speak with anybody.

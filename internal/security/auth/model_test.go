@@ -36,7 +36,6 @@ type protocol struct {
 	eager bool
 	// lies is of whose wishes the attacker says the opposite; 0: of nobody's.
 	lies role
-	tls  TLSMode
 	// endsTLS: the attacker has a TLS session of its own with each honest session.
 	endsTLS bool
 }
@@ -178,7 +177,7 @@ func initiatorMoves(p protocol, w *world, i int, s session) (moves []func(*world
 }
 
 func challenge(p protocol, n *world, i int, c Challenge) error {
-	c.TLS = p.tls
+	c.TLS = true
 	me := &n.sessions[i]
 	proof, err := me.initiator.Challenged(c)
 	if err != nil {
@@ -201,7 +200,7 @@ func responderMoves(p protocol, w *world, i int, s session) (moves []func(*world
 			for _, nonce := range w.nonces {
 				moves = append(moves, func(n *world) error {
 					sealed := wantsSealed(id) != (p.lies == roleInitiator)
-					return greet(p, n, i, Hello{Identity{Broker: id, Cluster: cluster}, nonce, sealed, p.tls})
+					return greet(p, n, i, Hello{Identity{Broker: id, Cluster: cluster}, nonce, sealed, true})
 				})
 			}
 		}
@@ -232,7 +231,6 @@ func responderMoves(p protocol, w *world, i int, s session) (moves []func(*world
 func greet(p protocol, n *world, i int, h Hello) error {
 	me := &n.sessions[i]
 	c := Challenge{Identity: Identity{Broker: me.self, Cluster: cluster}, Listener: listeners[0], Nonce: nonceOf(10 + i), Sealed: wantsSealed(me.self)}
-	c.TLS = p.tls
 	r, err := Answer(secret, c, h)
 	if err != nil {
 		return nil
@@ -280,24 +278,24 @@ func attackAll(p protocol) (states int, err error) {
 	for _, play := range []struct {
 		cast    []kafka.BrokerID // negative: is connected to
 		lies    role
-		tls     TLSMode
 		endsTLS bool
 	}{
-		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired, endsTLS: true},
-		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired},
-		{cast: []kafka.BrokerID{1, -2}, tls: TLSRequired, lies: roleInitiator},
-		{cast: []kafka.BrokerID{2, -1}, tls: TLSRequired, lies: roleResponder},
+		{cast: []kafka.BrokerID{1, -2}, endsTLS: true},
+		{cast: []kafka.BrokerID{1, -2}},
+		{cast: []kafka.BrokerID{1, -2}, lies: roleInitiator},
+		{cast: []kafka.BrokerID{2, -1}, lies: roleInitiator},
+		{cast: []kafka.BrokerID{2, -1}, lies: roleResponder},
 		{cast: []kafka.BrokerID{1, -1, -2}}, {cast: []kafka.BrokerID{1, 2, -1}}, {cast: []kafka.BrokerID{1, 2, -2}},
 		{cast: []kafka.BrokerID{1, 2, -2}, lies: roleInitiator}, {cast: []kafka.BrokerID{1, 2, -2}, lies: roleResponder},
 	} {
-		p.lies, p.tls, p.endsTLS = play.lies, play.tls, play.endsTLS
+		p.lies, p.endsTLS = play.lies, play.endsTLS
 		w := &world{nonces: []Nonce{nonceOf(99)}, proofs: []Proof{{}}}
 		for i, id := range play.cast {
 			if id < 0 {
 				w.sessions = append(w.sessions, session{self: -id})
 				continue
 			}
-			hello := Hello{Identity{Broker: id, Cluster: cluster}, nonceOf(10 + i), wantsSealed(id), p.tls}
+			hello := Hello{Identity{Broker: id, Cluster: cluster}, nonceOf(10 + i), wantsSealed(id), true}
 			m := Start(secret, hello, kafka.NoBroker)
 			m.prove = p.prove
 			w.sessions = append(w.sessions, session{self: id, initiator: m, stage: 1})

@@ -1,48 +1,33 @@
 package auth
 
 import (
+	"errors"
+
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
 
-// TLSMode says whether one side of an encrypted connection uses TLS or the legacy channel.
-type TLSMode uint8
-
-// The modes. A side tells the other only whether it offers TLS.
-const (
-	TLSUnsupported TLSMode = iota // as in releases before feature level 30
-	TLSOffered
-	TLSRequired
-)
-
-// OfferOf returns the mode of the other side, from the tag in its message.
-func OfferOf(tag bool) TLSMode {
-	if tag {
-		return TLSOffered
-	}
-	return TLSUnsupported
-}
-
-// Offers returns the value of that tag for this side's message.
-func (m TLSMode) Offers() bool { return m != TLSUnsupported }
+// ErrAltered says that bytes are not what the other broker has sent next.
+var ErrAltered = errors.New("the data is not what the other broker sent: it was changed, repeated or lost on the way")
 
 // Binding is key material exported from a TLS session, which only the session's two ends share. The proofs cover it, so
 // that a relay with a session to each broker cannot pass them on.
 type Binding [32]byte
 
-// chooseEncryption decides whether the connection uses TLS. It returns false if the connection would need the legacy
-// channel, and this side refuses that.
-func (s *signing) chooseEncryption(own, other TLSMode) bool {
-	s.t.tls = s.t.isEncrypted() && own.Offers() && other.Offers()
-	if s.t.tls {
+// chooseEncryption decides whether the connection uses TLS. It returns false if it has to, and the other side does not offer it.
+func (s *signing) chooseEncryption(isOffered bool) bool {
+	if s.t.tls = s.t.isEncrypted(); !s.t.tls {
+		return true
+	}
+	if isOffered {
 		s.state = unbound
 	}
-	return s.t.tls || !s.t.isEncrypted() || own != TLSRequired
+	return isOffered
 }
 
-func refuseLegacy(code kafka.ErrorCode, self kafka.BrokerID) error {
-	return refuse(code, "broker %d is running, and its cluster's feature level requires TLS between brokers, which the other side "+
-		"does not offer: use the cluster's version of holdfast there", self)
+func refuseWithoutTLS(code kafka.ErrorCode, self kafka.BrokerID) error {
+	return refuse(code, "broker %d is running, and requires TLS between brokers, which the other side does not offer: "+
+		"upgrade that side to holdfast 0.7.0 first", self)
 }
 
 // NeedsTLS reports whether the next steps are a TLS handshake and Bind. No proof is made or accepted until then.

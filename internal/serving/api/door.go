@@ -154,7 +154,7 @@ func (d *Door) hello(r *Request) *Reply {
 	if d.o.Encryption.PlainProbes && q.Probe {
 		own.Sealed = false
 	}
-	own.TLS, hello.TLS = d.o.Encryption.Mode(), auth.OfferOf(q.TLS)
+	hello.TLS = q.TLS
 	secret := d.o.Secret()
 	machine, err := auth.Answer(secret, own, hello)
 	out := wire.NewBrokerHelloResponse()
@@ -188,7 +188,7 @@ func (d *Door) hello(r *Request) *Reply {
 	return respond(r, &out)
 }
 
-// proof ends the handshake. The legacy channel, if it was agreed on, begins after the reply.
+// proof ends the handshake.
 func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	q := wire.NewBrokerProofRequest()
 	if err := q.Decode(r.body, r.Header.Version); err != nil {
@@ -206,10 +206,6 @@ func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	}
 	out.Proof = own[:]
 	r.Conn.Principal = brokerPrincipal(who.Broker)
-	if channel, gone := machine.Channel(), r.Conn.Gone; channel != nil {
-		r.Conn.sealed = true
-		r.Conn.encrypt = func(nc net.Conn) (net.Conn, error) { return d.o.Encryption.Legacy(nc, channel, gone) }
-	}
 	r.Conn.peer.Store(&who)
 	if d.o.Arrived != nil {
 		d.o.Arrived(who.Broker, r.Conn.Client)

@@ -1,5 +1,4 @@
-// Package seal encrypts a connection between brokers: with TLS 1.3, or with the legacy channel for brokers of
-// earlier releases.
+// Package seal encrypts a connection between brokers with TLS 1.3.
 //
 // It does not authenticate the other end: the proofs of package auth do. It never sends
 // a file by itself: sendfile would send it as it is.
@@ -16,49 +15,36 @@ import (
 	"io"
 	"net"
 	"sync"
-
-	"holdfast/internal/security/auth"
 )
-
-// recordLayer encrypts and decrypts in memory, and leaves all I/O to Conn.
-type recordLayer interface {
-	// seal appends the encrypted form of plain to dst.
-	seal(dst, plain []byte) ([]byte, error)
-	// open decrypts n bytes into p, and consumes `used` bytes of in. Both are 0 if it needs more input. It may keep
-	// references into the consumed bytes until then. After an error, every call fails.
-	open(p, in []byte) (n, used int, err error)
-}
 
 // Conn is an encrypted connection. One goroutine may read while another writes. After a
 // failed write, or auth.ErrAltered, it is good for nothing but Close.
 type Conn struct {
 	net.Conn // below; deadlines and closing are its own
-	records  recordLayer
-	out      []byte // for writes below auth.ChunkMax
+	records  *session
+	out      []byte // for writes below bufferMax
 	// in[start:end] has come and is not consumed.
 	in         []byte
 	start, end int
 	own        []byte // is set while `in` is borrowed, and takes its place afterwards
 }
 
-func newConn(nc net.Conn, records recordLayer) *Conn {
+func newConn(nc net.Conn, records *session) *Conn {
 	return &Conn{Conn: nc, records: records, in: make([]byte, bufferFirst)}
 }
 
 // Encryption names what encrypts nc, for the log.
 func Encryption(nc net.Conn) string {
-	c, ok := nc.(*Conn)
-	if !ok {
-		return "none"
-	}
-	if _, ok := c.records.(*session); ok {
+	if _, ok := nc.(*Conn); ok {
 		return "TLS1.3"
 	}
-	return "legacy"
+	return "none"
 }
 
 const (
 	bufferFirst = 1 << 10
+	// bufferMax is how far the buffer of a direction grows. A longer message borrows a batch.
+	bufferMax = 64 << 10
 	// BatchBytes is the largest write that takes one system call. It should fit into a processor's cache.
 	BatchBytes = 256 << 10
 	// batchOverhead is room for the headers and tags of a batch's records.
@@ -69,9 +55,9 @@ type batch [BatchBytes + batchOverhead]byte
 
 var batches = sync.Pool{New: func() any { return new(batch) }}
 
-// grown is a buffer with the same bytes that has room for more, up to a whole chunk.
+// grown is a buffer with the same bytes that has room for more, up to bufferMax.
 func grown(b []byte) []byte {
-	larger := make([]byte, min(4*len(b), auth.SealedMax))
+	larger := make([]byte, min(4*len(b), bufferMax))
 	copy(larger, b)
 	return larger
 }
@@ -100,7 +86,7 @@ func (c *Conn) writeAll(list ...[]byte) (err error) {
 		left += len(p)
 	}
 	out := c.out[:0]
-	if left >= auth.ChunkMax {
+	if left >= bufferMax {
 		b := batches.Get().(*batch)
 		defer batches.Put(b)
 		out = b[:0]
@@ -150,11 +136,11 @@ func (c *Conn) Read(p []byte) (n int, err error) {
 func (c *Conn) fill(wanted int) error {
 	rest, wasFull := c.in[c.start:c.end], c.end == len(c.in)
 	switch {
-	case wasFull && len(c.in) < auth.SealedMax:
+	case wasFull && len(c.in) < bufferMax:
 		c.in = grown(c.in)
-	case wasFull && c.own == nil && wanted > auth.ChunkMax:
+	case wasFull && c.own == nil && wanted > bufferMax:
 		c.own, c.in = c.in, batches.Get().(*batch)[:]
-	case c.own != nil && len(rest) == 0 && (!wasFull || wanted <= auth.ChunkMax):
+	case c.own != nil && len(rest) == 0 && (!wasFull || wanted <= bufferMax):
 		batches.Put((*batch)(c.in))
 		c.own, c.in = nil, c.own
 	}

@@ -6,55 +6,15 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
 
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/auth/seal"
 )
-
-// channels are both ends of a channel, as a handshake makes them.
-func channels(t *testing.T) (initiator, responder *auth.Channel) {
-	t.Helper()
-	secret := auth.NewSecret(env.NewSeededRand(1))
-	hello := auth.Hello{Identity: auth.Identity{Broker: 1}, Nonce: auth.Nonce{1}, Sealed: true}
-	challenge := auth.Challenge{Identity: auth.Identity{Broker: 2}, Nonce: auth.Nonce{2}}
-	i := auth.Start(secret, hello, 2)
-	r, err := auth.Answer(secret, challenge, hello)
-	if err != nil {
-		t.Fatal(err)
-	}
-	proof, err := i.Challenged(challenge)
-	if err == nil {
-		_, proof, err = r.Proved(proof)
-	}
-	if err == nil {
-		_, err = i.Proved(proof)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return i.Channel(), r.Channel()
-}
-
-// encryption returns both ends of an encrypted connection.
-type encryption func(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn)
-
-func withLegacy(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn) {
-	var policy seal.Policy
-	a, b := channels(t)
-	near, errNear := policy.Legacy(dialled, a, nil)
-	far, errFar := policy.Legacy(accepted, b, nil)
-	if err := errors.Join(errNear, errFar); err != nil {
-		t.Fatal(err)
-	}
-	return near, far
-}
 
 func withTLS(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn) {
 	var theirs auth.Binding
@@ -71,13 +31,8 @@ func withTLS(t *testing.T, dialled, accepted net.Conn) (near, far *seal.Conn) {
 	return near, far
 }
 
-// inBubble runs a test with both ends of a sealed connection and the network below, once for each encryption.
+// inBubble runs a test with both ends of a sealed connection and the network below.
 func inBubble(t *testing.T, test func(t *testing.T, m *vnet.Mem, near, far *seal.Conn)) {
-	t.Run("legacy", func(t *testing.T) { inBubbleWith(t, withLegacy, test) })
-	t.Run("TLS", func(t *testing.T) { inBubbleWith(t, withTLS, test) })
-}
-
-func inBubbleWith(t *testing.T, encrypt encryption, test func(t *testing.T, m *vnet.Mem, near, far *seal.Conn)) {
 	synctest.Test(t, func(t *testing.T) {
 		m := vnet.NewMem(clock.Real{}, 1)
 		l, err := m.Host("b").Listen("b:1")
@@ -93,7 +48,7 @@ func inBubbleWith(t *testing.T, encrypt encryption, test func(t *testing.T, m *v
 		if err != nil {
 			t.Fatal(err)
 		}
-		near, far := encrypt(t, below, above)
+		near, far := withTLS(t, below, above)
 		defer near.Close()
 		defer far.Close()
 		test(t, m, near, far)
@@ -109,7 +64,7 @@ func TestConn_CarriesEverything(t *testing.T) {
 		for i := range said {
 			said[i] = byte(dice.Uint32())
 		}
-		sizes := []int{0, 1, 17, auth.ChunkMax - 1, auth.ChunkMax, auth.ChunkMax + 1, 300_000}
+		sizes := []int{0, 1, 17, 64<<10 - 1, 64 << 10, 64<<10 + 1, 300_000}
 		done := make(chan error)
 		for _, way := range [][2]*seal.Conn{{near, far}, {far, near}} {
 			go func() {
@@ -153,7 +108,7 @@ func TestConn_CarriesEverything(t *testing.T) {
 	})
 }
 
-// TestConn_Ends tells an end between chunks from one within, and from changed bytes.
+// TestConn_Ends tells an end between records from one within, and from changed bytes.
 func TestConn_Ends(t *testing.T) {
 	for what, test := range map[string]struct {
 		relay func([]byte) []byte
@@ -183,20 +138,5 @@ func TestConn_Ends(t *testing.T) {
 				t.Errorf("%s: %q, %v, want %q, %v", what, got, err, want, test.want)
 			}
 		})
-	}
-}
-
-// TestConn_OneThatSaysLittleNeedsLittle: a broker has some for each of the others.
-func TestConn_OneThatSaysLittleNeedsLittle(t *testing.T) {
-	channel, _ := channels(t)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	all := make([]*seal.Conn, 100)
-	for i := range all {
-		all[i], _ = new(seal.Policy).Legacy(nil, channel, nil) // A new policy allows it.
-	}
-	runtime.ReadMemStats(&after)
-	if each := (after.TotalAlloc - before.TotalAlloc) / uint64(len(all)); each > 16<<10 {
-		t.Errorf("a new connection takes %d bytes", each)
 	}
 }

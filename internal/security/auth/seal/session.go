@@ -24,14 +24,10 @@ var errKeysUsedUp = errors.New("the TLS session has carried as much data as its 
 // before writes fail.
 func NeedsRenewal(nc net.Conn) bool {
 	c, ok := nc.(*Conn)
-	if !ok {
-		return false
-	}
-	s, ok := c.records.(*session)
-	return ok && s.bytes.Load() > s.bytesMax/2
+	return ok && c.records.bytes.Load() > c.records.bytesMax/2
 }
 
-// session is the recordLayer of TLS.
+// session encrypts and decrypts in memory, and leaves all I/O to Conn.
 type session struct {
 	tls      *tls.Conn
 	below    transport
@@ -42,6 +38,7 @@ type session struct {
 	readErr   error
 }
 
+// seal appends the encrypted form of plain to dst.
 func (s *session) seal(dst, plain []byte) ([]byte, error) {
 	if s.bytes.Add(int64(len(plain))) > s.bytesMax {
 		return dst, errKeysUsedUp
@@ -51,7 +48,8 @@ func (s *session) seal(dst, plain []byte) ([]byte, error) {
 	return s.below.takeWritten(), asAltered(err)
 }
 
-// open gives crypto/tls one whole record at a time, so that it never has to move the start of the next one.
+// open decrypts n bytes into p, and consumes `used` bytes of in. Both are 0 if it needs more input. After an error, every call fails.
+// It gives crypto/tls one whole record at a time, so that it never has to move the start of the next one.
 func (s *session) open(p, in []byte) (n, used int, err error) {
 	if s.readErr != nil {
 		return 0, 0, s.readErr

@@ -89,12 +89,3 @@ func FuzzRead(f *testing.F) {
 		})
 	})
 }
-
-func TestPolicy_RefusesALegacyHandshakeThatEndsTooLate(t *testing.T) {
-	var policy seal.Policy
-	channel, _ := channels(t)
-	policy.RequireTLS()
-	if _, err := policy.Legacy(nil, channel, nil); err == nil {
-		t.Error("the legacy channel is accepted")
-	}
-}
