@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -20,22 +19,11 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/certs/certstest"
 	"holdfast/internal/serving/admin"
 	"holdfast/tests/harness/flock"
 )
-
-// olderForBob makes broker 3 appear, to the user bob only, to run a version without the console.
-type olderForBob struct{ admin.Host }
-
-func (h olderForBob) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
-	if who.Principal == "User:CN=bob" && address == "broker3:9092" {
-		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("it is older: %w", kafka.ErrUnsupportedVersion)}
-	}
-	return h.Host.Dial(ctx, address, who, from)
-}
 
 // startOn starts a broker on a simulated machine that has the given files.
 func startOn(ground *env.Test, secret auth.Secret, files map[string]string, lines ...string) (*node.Node, error) {
@@ -52,7 +40,7 @@ func startOn(ground *env.Test, secret auth.Secret, files map[string]string, line
 	options := node.Options{Env: ground.Env, DataDir: "/data", Secret: secret}
 	return flock.Start(context.Background(), config.Sources{Flags: flags, Hostname: "broker"}, options, func(o *node.Options) {
 		o.Console = func(host admin.Host) admin.Console {
-			return console.New(console.Options{Host: olderForBob{host}, Config: o.Config, Env: o.Env, Log: o.Log,
+			return console.New(console.Options{Host: host, Config: o.Config, Env: o.Env, Log: o.Log,
 				PageSets: []console.PageSet{probe()}})
 		}
 	})
@@ -125,10 +113,7 @@ func TestCertificatesOnSeveralMachines(t *testing.T) {
 		ask(alice, "GET", "https://broker3:9644/", "answers only on the broker's own machine")
 		ask(alice, "GET", "https://broker3:9644/metrics", "holdfast_")
 
-		bob := users.Issue(t, pkix.Name{CommonName: "bob"}, time.Hour)
-		for range 6 { // repeated because the client may pick any broker
-			ask(bob, "GET", "https://broker1:9644/survey", "3 answer, 3 partitions, reasons []")
-		}
+		ask(alice, "GET", "https://broker1:9644/survey", "3 answer, 3 partitions, reasons []")
 
 		world.Network.Partition([]string{"broker2"}, []string{"broker1", "broker3"}, true)
 		ask(alice, "GET", "https://broker1:9644/reports", "[1 3] answer") // an unreachable broker does not block the page

@@ -24,12 +24,6 @@ func ineffectiveACLs(image *meta.Image, mode string) (reasons []string) {
 		reasons = append(reasons, fmt.Sprintf("%d are not enforced, because security.mode is %s: every client may read and write "+
 			"everything. %s", n, mode, next))
 	}
-	if n := rules.ForNetworks(); n > 0 && image.FeatureLevel() < meta.LevelDeletion {
-		reasons = append(reasons, fmt.Sprintf("%d are for networks, and match nobody until `holdfast cluster upgrade`", n))
-	}
-	if n := rules.ForGroups(); n > 0 && image.FeatureLevel() < meta.LevelGroupACLs {
-		reasons = append(reasons, fmt.Sprintf("%d are for groups of users, and match nobody until `holdfast cluster upgrade`", n))
-	}
 	if n := rules.Unmatchable(); n > 0 {
 		reasons = append(reasons, fmt.Sprintf("%d can match no request; `holdfast acl list` says which, and why", n))
 	}

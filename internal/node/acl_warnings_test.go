@@ -13,18 +13,16 @@ import (
 
 func TestIdleRules_AreToldOf(t *testing.T) {
 	for _, c := range []struct {
-		level            meta.FeatureLevel
 		mode, host, want string
 	}{
-		{meta.LevelDeletion, config.SecurityOff, "", ""},
-		{meta.LevelDeletion, config.SecurityEnforce, "10.0.0.0/8", ""},
-		{meta.LevelDeletion, config.SecurityOff, "*", "not enforced"},
-		{meta.LevelDeletion, config.SecurityOff, "*", "security.mode=observe"},
-		{meta.LevelDeletion, config.SecurityObserve, "*", "not enforced"},
-		{meta.LevelDeletion, config.SecurityEnforce, "localhost", "match no request"},
-		{meta.LevelDeletion - 1, config.SecurityEnforce, "10.0.0.0/8", "cluster upgrade"},
+		{config.SecurityOff, "", ""},
+		{config.SecurityEnforce, "10.0.0.0/8", ""},
+		{config.SecurityOff, "*", "not enforced"},
+		{config.SecurityOff, "*", "security.mode=observe"},
+		{config.SecurityObserve, "*", "not enforced"},
+		{config.SecurityEnforce, "localhost", "match no request"},
 	} {
-		records := controller.Found(kafka.ClusterID{1}, c.level)
+		records := controller.Found(kafka.ClusterID{1}, meta.FeatureLevelMax)
 		if c.host != "" {
 			records = append(records, &meta.ACL{Rule: access.Rule{Resource: access.Topic, Pattern: access.Literal, Name: "t",
 				Principal: "User:a", Host: c.host, Operation: access.Read, Permission: access.Deny}})

@@ -79,7 +79,7 @@ func (n *Node) diskPercent() int {
 	return -1
 }
 
-// loadOf fetches the load report of a broker. An older broker answers with an error.
+// loadOf fetches the load report of a broker.
 func (n *Node) loadOf(ctx context.Context, id kafka.BrokerID) (*loadmeter.Report, error) {
 	if id == n.dir.Identity().NodeID {
 		return n.ownLoad()

@@ -19,9 +19,6 @@ const sayBootstrap = "start it with --bootstrap and the addresses of the other b
 // clusterPause is how often an older copy asks whether the cluster works without it.
 const clusterPause = 500 * time.Millisecond
 
-// deposedAfter is when a controller that has lost its majority has noticed that: two election timeouts, and some more.
-const deposedAfter = 4 * time.Second
-
 // awaitCluster ends this member, waits until a majority without it has confirmed a leader,
 // and returns found. An older copy gives its place up only to a cluster that works without
 // it: where every directory was restored from backups of different moments, each is
@@ -32,18 +29,15 @@ func (n *Node) awaitCluster(ctx context.Context, found error) error {
 		return fmt.Errorf("%w; nothing was changed: %s, and it rejoins as a new member", found, sayBootstrap)
 	}
 	_ = n.quorum.Close() // or the leader could be one that its own vote keeps; what failed is in found
-	stopped := n.o.Env.Clock.Now()
 	reason := "this data directory is an older copy of itself, and no other broker confirms that the cluster works without it; " +
 		sayRecover
-	for said := stopped; ; {
-		// An older controller answers without asking the voters.
-		late := n.o.Env.Clock.Since(stopped) > deposedAfter
+	for said := n.o.Env.Clock.Now(); ; {
 		c, led := confirmAtAny(ctx, n.o.Env.Clock, n.peers.Members(nil), n.otherBrokers())
-		if led && (c.ByMajority || late) {
+		if led && c.ByMajority {
 			n.waits.Store(nil)
 			return found
 		}
-		if !led && (n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(said) > sayAfter) {
+		if n.waits.Swap(&reason) == nil || n.o.Env.Clock.Since(said) > sayAfter {
 			said = n.o.Env.Clock.Now()
 			n.o.Log.Warn("waiting: " + reason)
 		}

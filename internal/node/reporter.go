@@ -50,15 +50,14 @@ const handshakeRoute = "handshake"
 const handshakeWait = 5 * time.Second
 
 // handshakes opens a new connection to a member and has the member open one back. Each broker authenticates with
-// the first secret in its own file, so one direction can work while the other fails. If the member runs an older
-// version, only the outgoing direction is tested.
+// the first secret in its own file, so one direction can work while the other fails.
 func (r reporter) handshakes(ctx context.Context, member kafka.BrokerID) error {
 	if err := r.peers.Handshake(member); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeWait)
 	defer cancel()
-	if _, err := r.ReportOf(ctx, member, handshakeRoute); err != nil && !errors.Is(err, kafka.ErrUnsupportedVersion) {
+	if _, err := r.ReportOf(ctx, member, handshakeRoute); err != nil {
 		return fmt.Errorf("from there to here: %w", err)
 	}
 	return nil
@@ -82,8 +81,6 @@ func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route str
 		return nil, errors.New(*answer.ErrorMessage)
 	case code != kafka.ErrNone:
 		return nil, code
-	case len(answer.Report) == 0:
-		return nil, fmt.Errorf("member %d runs an older version: %w", member, kafka.ErrUnsupportedVersion)
 	}
 	return answer.Report, nil
 }

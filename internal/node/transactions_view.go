@@ -17,9 +17,6 @@ import (
 // checkTransactions returns the health checks about transactions. It lists a bounded number of problematic
 // transactions, and visits no partition if the cluster has never used transactions.
 func (n *Node) checkTransactions(image *meta.Image) []finding.Finding {
-	if image.FeatureLevel() < meta.LevelTransactions {
-		return nil
-	}
 	if image.TopicByName(kafka.TransactionsTopic) == nil {
 		return finding.Found(healthcheck.TxnTopicCreatable(n.broker.Settings(), len(image.Hosts())))
 	}
@@ -32,7 +29,7 @@ func (n *Node) checkTransactions(image *meta.Image) []finding.Finding {
 
 // fillTransactions adds this broker's complete transaction state to the view.
 func (n *Node) fillTransactions(image *meta.Image, v *admin.View) {
-	if image.FeatureLevel() < meta.LevelTransactions || image.TopicByName(kafka.TransactionsTopic) == nil {
+	if image.TopicByName(kafka.TransactionsTopic) == nil {
 		v.Transactions = &healthcheck.Transactions{MaxTimeoutMs: n.broker.Settings().Transactions.MaxTimeout.Milliseconds()}
 		return
 	}

@@ -203,7 +203,6 @@ func (p Permissions) Authorize(q access.Request, explain func(*access.Rules, acc
 	if slices.Contains(p.SuperUsers, q.Principal) {
 		return access.Verdict{Decision: access.Allowed}
 	}
-	q.Networks = p.Image.FeatureLevel() >= LevelDeletion
 	if p.Image.FeatureLevel() < LevelGroupACLs { // Older brokers know no groups, and all brokers must decide alike.
 		q.Groups = ""
 	}

@@ -47,9 +47,6 @@ func Ask[Answer any](ctx context.Context, send Send, question CallRequest) (a An
 	if response.ErrorCode != 0 {
 		return a, kafka.ErrorCode(response.ErrorCode)
 	}
-	if len(response.Report) == 0 { // An older broker ignores the unknown tagged field and returns no report.
-		return a, fmt.Errorf("broker %d runs an older version: %w", question.To, kafka.ErrUnsupportedVersion)
-	}
 	err = json.Unmarshal(response.Report, &a)
 	return a, err
 }

@@ -88,7 +88,7 @@ func (m *Members) sendPiece(ctx context.Context, to kafka.BrokerID, piece []byte
 	return refusal(out.ErrorCode, out.ErrorMessage)
 }
 
-var errTooLarge = errors.New("larger than one frame: after `holdfast cluster upgrade` it is sent in pieces")
+var errTooLarge = errors.New("larger than one frame")
 
 // Submit implements quorum.Forwarder.
 func (m *Members) Submit(ctx context.Context, leader kafka.BrokerID, command []byte) ([]byte, error) {

@@ -5,14 +5,11 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/platform/env"
-	"holdfast/internal/protocol/wire"
 )
 
-// A member pulls a large metadata snapshot in pieces. An older version, which does not request pieces, gets the
-// whole snapshot.
+// A member pulls a large metadata snapshot in pieces.
 func TestMembers_PullASnapshotInPieces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := env.NewTest(1)
@@ -29,10 +26,8 @@ func TestMembers_PullASnapshotInPieces(t *testing.T) {
 			}
 			got = append(got, p.Snapshot...)
 		}
-		var whole wire.PullMetadataResponse
-		err := a.peers.For(2, peer.Pull).Do(t.Context(), wire.KeyPullMetadata, 0, &wire.PullMetadataRequest{}, &whole)
-		if err != nil || !bytes.Equal(got, b.snapshot) || !bytes.Equal(whole.Snapshot, b.snapshot) {
-			t.Errorf("%d bytes in pieces, and %d whole, of %d: %v", len(got), len(whole.Snapshot), len(b.snapshot), err)
+		if !bytes.Equal(got, b.snapshot) {
+			t.Errorf("the pieces, of %d bytes, are not the snapshot of %d", len(got), len(b.snapshot))
 		}
 	})
 }

@@ -16,8 +16,6 @@ var padding = make([]byte, 10_000)
 // Probe tests the link to a broker with a new connection, a large request and a large response. An existing
 // connection would prove little, because firewalls leave established connections alone. Each step times out after a
 // few seconds. The error describes the step that failed.
-//
-// A broker of an older version sends neither a large response nor its own view of the link.
 func (p *Peers) Probe(ctx context.Context, broker kafka.BrokerID) (reach.Result, error) {
 	self := p.o.Self().Broker
 	found := func(from, to kafka.BrokerID, s reach.State) reach.Result {

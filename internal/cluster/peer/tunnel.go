@@ -13,7 +13,6 @@ import (
 // Tunnel opens an authenticated connection to a broker, encrypted like any other broker connection, and switches it
 // to the identity of the console user named in the message `guest`, with the given groups and display name. The caller
 // uses the connection as that client and must close it.
-// Tunnel returns ErrUnsupportedVersion for a broker of an older version.
 func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte, groups, displayName string) (net.Conn, error) {
 	return p.dialDedicated(p.ctx, broker, func(c *connection) error { return c.handOver(guest, groups, displayName) })
 }
@@ -67,8 +66,8 @@ func (c *connection) handOver(guest []byte, groups, displayName string) error {
 		return err
 	}
 	// The connection still has a broker's privileges, and must not be handed to the console user.
-	if answer.ErrorCode != int16(kafka.ErrNone) {
-		return fmt.Errorf("broker %d runs an older version, which a console cannot ask: %w", c.other.Broker, kafka.ErrUnsupportedVersion)
+	if code := kafka.ErrorCode(answer.ErrorCode); code != kafka.ErrNone {
+		return fmt.Errorf("broker %d refuses the console's user: %w", c.other.Broker, code)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func trafficOf(report chart.Report, err error) Hour {
 		plotOf(Plot{ID: "records", Title: "Records", Unit: CountPerSecond}, report.Points,
 			series{"Written", func(p chart.Point) float64 { return p.RecordsIn }})}}
 	for _, id := range report.Silent {
-		h.Notes = append(h.Notes, fmt.Sprintf("Broker %d is not counted: it is down, does not answer, or runs an older version.", id))
+		h.Notes = append(h.Notes, fmt.Sprintf("Broker %d is not counted: it is down, or does not answer.", id))
 	}
 	if slices.ContainsFunc(report.Points, func(p chart.Point) bool { return !p.IsComplete && p.BytesIn+p.BytesOut > 0 }) {
 		h.Notes = append(h.Notes, "A dashed line is a lower bound: the share of a broker that has restarted or is not counted is missing.")

@@ -5,7 +5,6 @@ package consoletest
 import (
 	"testing"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/console"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
@@ -22,7 +21,6 @@ type Options struct {
 	Brokers        int
 	Secure, NoACLs bool
 	Set            []string
-	Level          meta.FeatureLevel
 
 	// Large makes the cluster count as too large to query all partitions at once, as soon as it has more than one
 	// partition.
@@ -57,7 +55,7 @@ func Start(t testing.TB, o Options, pageSets ...console.PageSet) *Cluster {
 		}
 	}
 	c.Loopback = brokertest.StartLoopback(t,
-		brokertest.LoopbackOptions{Brokers: o.Brokers, Secure: o.Secure, NoACLs: o.NoACLs, Set: o.Set, Level: o.Level, Node: addConsole})
+		brokertest.LoopbackOptions{Brokers: o.Brokers, Secure: o.Secure, NoACLs: o.NoACLs, Set: o.Set, Node: addConsole})
 	return c
 }
 

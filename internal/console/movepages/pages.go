@@ -3,14 +3,12 @@ package movepages
 import (
 	"context"
 	"embed"
-	"errors"
 	"html/template"
 	"strings"
 	"time"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -42,7 +40,6 @@ func Pages() console.PageSet {
 // refreshing without a response, for example during a controller election.
 type response[T any] struct {
 	Value   *T // Value is shared with other requests and must not be modified.
-	Older   bool
 	Problem *console.Problem
 }
 
@@ -54,10 +51,7 @@ func reportOf[T any](r *console.Request, route report.Route[T], every time.Durat
 	}
 	value, err := console.Cached(r, route.Path, every,
 		func(ctx context.Context) (T, error) { return route.Read(ctx, r.Reports()) })
-	switch {
-	case errors.Is(err, ops.ErrNoSuchReport):
-		return response[T]{Older: true}, nil
-	case err != nil:
+	if err != nil {
 		return response[T]{Problem: new(console.Explain(err))}, nil
 	}
 	return response[T]{Value: &value}, nil

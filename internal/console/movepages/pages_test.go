@@ -1,13 +1,9 @@
 package movepages_test
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"html"
-	"net"
 	"net/http"
-	"net/netip"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,13 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/admin"
-	"holdfast/internal/serving/report"
 )
 
 const hostile = `"><img src=x onerror=alert(1)>` + "\u202e"
@@ -133,44 +126,11 @@ func TestDeleted_ToThoseWhoMaySeeTheCluster(t *testing.T) {
 	want(t, alice.Get("/topics"), http.StatusOK, "!Deleted topics")
 }
 
-// olderHost simulates a broker without the moves and deleted-topics routes, by changing the route names in
-// requests.
-type olderHost struct{ admin.Host }
-
-func (h olderHost) Dial(ctx context.Context, address string, who admin.User, from netip.AddrPort) (net.Conn, error) {
-	conn, err := h.Host.Dial(ctx, address, who, from)
-	if err != nil {
-		return nil, err
-	}
-	return olderConn{conn}, nil
-}
-
-type olderConn struct{ net.Conn }
-
-func (c olderConn) Write(request []byte) (int, error) {
-	for _, route := range []string{report.MovesRoute.Path, report.DeletedRoute.Path} {
-		request = bytes.ReplaceAll(request, []byte(route), []byte(route[:len(route)-1]+"_"))
-	}
-	return c.Conn.Write(request)
-}
-
-func TestPages_WithAnOlderController(t *testing.T) {
+func TestPages_WhenDeletedTopicsAreNotKept(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Host: func(h admin.Host) admin.Host { return olderHost{h} }}, pages.All()...)
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"topic.delete.retention.ms=0"}}, pages.All()...)
 	create(t, c, "orders", 1)
 	b := c.Browser()
-	for _, path := range []string{"/moves", "/deleted"} {
-		want(t, b.Await(path, "This is not available"), http.StatusOK, "runs an older version")
-	}
-	want(t, b.Await("/change/delete-topic?topic=orders", "This permanently deletes"), http.StatusOK, "!undelete")
-}
-
-func TestPages_BeforeAnUpgradeIsFinalised(t *testing.T) {
-	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Level: meta.LevelMoves - 1}, pages.All()...)
-	create(t, c, "orders", 1)
-	b := c.Browser()
-	want(t, b.Await("/moves", "The cluster does not plan reassignments yet"), http.StatusOK, "holdfast cluster upgrade", "!are replaced")
 	b.Await("/deleted", "A topic that is deleted now is gone for good")
 	b.Await("/change/delete-topic?topic=orders", "It cannot be undone")
 }

@@ -25,8 +25,8 @@ func (s sample) pastPoints(now time.Time, span time.Duration) (points []point) {
 	return points
 }
 
-// hasPast reports whether every broker in the sample included its traffic history. Brokers of an older version do
-// not, and without their share past traffic would appear too low.
+// hasPast reports whether every broker in the sample included its traffic history. Without one broker's share,
+// past traffic would appear too low.
 func (s sample) hasPast() bool {
 	for _, t := range s {
 		if len(t.Past) == 0 {

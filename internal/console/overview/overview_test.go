@@ -151,8 +151,8 @@ func TestHistory_FillsWhatNobodyLookedAt(t *testing.T) {
 			"[[980,985,990,995,1000],[null,null,82,110,110]]"},
 		"one has restarted": {sample{1: steady(15*time.Second, 10), 2: steady(2*time.Second, 100)},
 			"[[980,985,990,995,1000],[null,null,10,10,50]]"},
-		"one is older": {sample{1: steady(time.Hour, 10), 2: {Started: 1}}, "[[1000],[null]]"},
-		"none answers": {sample{}, "[[1000],[null]]"},
+		"one has no past": {sample{1: steady(time.Hour, 10), 2: {Started: 1}}, "[[1000],[null]]"},
+		"none answers":    {sample{}, "[[1000],[null]]"},
 	} {
 		var h history
 		h.add(start, c.sample)

@@ -51,7 +51,7 @@ func deletedTopicOf(r *console.Request) (reassignment.DeletedTopic, error) {
 		return reassignment.DeletedTopic{}, err
 	}
 	kept, err := report.DeletedRoute.Read(r.Context(), r.Reports())
-	if err != nil && !errors.Is(err, ops.ErrNoSuchReport) {
+	if err != nil {
 		return reassignment.DeletedTopic{}, fmt.Errorf("ask for the deleted topics: %w", err)
 	}
 	at := slices.IndexFunc(kept.Topics, func(t reassignment.DeletedTopic) bool { return t.ID == id })

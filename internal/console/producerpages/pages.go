@@ -3,13 +3,11 @@ package producerpages
 import (
 	"context"
 	"embed"
-	"errors"
 	"html/template"
 	"slices"
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/drop"
@@ -51,7 +49,6 @@ type producerReport struct {
 
 type page struct {
 	producerReport
-	Older   bool
 	Problem *console.Problem
 	List    []dropadvice.Producer
 	Pager   console.Pager
@@ -76,7 +73,7 @@ func show(r *console.Request, title, name string) error {
 		return err
 	}
 	got, err := loadReport(r)
-	data := page{producerReport: got, Older: errors.Is(err, ops.ErrNoSuchReport), Topic: r.FormValue("topic")}
+	data := page{producerReport: got, Topic: r.FormValue("topic")}
 	if err != nil { // Show the error within the page, so that the page keeps refreshing.
 		data.Problem = new(console.Explain(err))
 	}

@@ -217,8 +217,8 @@ func (m member) Disk() *disk {
 	return d
 }
 
-// Probe returns the formatted latency of a small test write. It returns "" for a single-broker cluster or an older
-// broker, which do not measure that.
+// Probe returns the formatted latency of a small test write. It returns "" for a single-broker cluster,
+// which does not measure that.
 func (d *disk) Probe() string { return delayText(d.ProbeSeconds) }
 
 // RoundTrip returns the formatted network round-trip time to the nearest other broker, or "" if it is unknown.

@@ -79,8 +79,7 @@ func durabilityOf(r *console.Request, t topic) (p durabilityInfo) {
 	return p
 }
 
-// newWeakWriters sums the brokers' counts of acks=0 and acks=1 batches for one topic. It filters by topic because
-// older brokers report all topics.
+// newWeakWriters sums the brokers' counts of acks=0 and acks=1 batches for one topic.
 func newWeakWriters(topic, policy string, statuses brokerResults[report.WeakAckStatus]) *weakWriters {
 	w, batches := &weakWriters{Missing: statuses.missing()}, map[report.WeakClient]int64{}
 	for _, s := range statuses.byBroker {

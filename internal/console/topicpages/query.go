@@ -161,9 +161,6 @@ func failureReason(err error) error {
 	if refusal, refused := errors.AsType[*kerr.Error](err); refused {
 		return errors.New("it answers " + refusal.Message)
 	}
-	if errors.Is(err, kafka.ErrUnsupportedVersion) {
-		return ops.ErrOlderVersion
-	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return ops.ErrLate
 	}

@@ -42,11 +42,11 @@ type replica struct {
 	beingAdded bool // beingAdded is true if a reassignment is adding this replica to replace another.
 }
 
-func newPartition(topic string, m kmsg.MetadataResponseTopicPartition, reports partitionstate.Reports, pageCache bool) partition {
+func newPartition(topic string, m kmsg.MetadataResponseTopicPartition, reports partitionstate.Reports) partition {
 	listed := healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(m.Partition)},
 		Leader: kafka.BrokerID(m.Leader), Epoch: kafka.LeaderEpoch(m.LeaderEpoch),
 		Replicas: ops.BrokerIDs(m.Replicas), ISR: ops.BrokerIDs(m.ISR)}
-	p := partition{Partition: reports.Merge(listed, m.OfflineReplicas, pageCache), Index: m.Partition,
+	p := partition{Partition: reports.Merge(listed, m.OfflineReplicas, false), Index: m.Partition,
 		Start: unknown, HighWatermark: unknown, End: unknown}
 	for _, state := range p.Details {
 		x := replica{Replica: state, Role: outOfSync, Bytes: unknown,

@@ -2,6 +2,7 @@ package topicpages
 
 import (
 	"context"
+	"errors"
 	"io"
 	"math/rand/v2"
 	"strconv"
@@ -38,7 +39,7 @@ func newScene() *scene {
 }
 
 func (s *scene) partition() partition {
-	return newPartition("", s.m, partitionstate.NewReports(s.told.byBroker, s.told.failed), false)
+	return newPartition("", s.m, partitionstate.NewReports(s.told.byBroker, s.told.failed))
 }
 
 // shrink removes the brokers above `last` from the leader's ISR.
@@ -77,7 +78,7 @@ func TestWrites(t *testing.T) {
 	}{
 		{"at rest", func(*scene) {}, good, "once it is on disk at brokers 1, 2 and 3"},
 		{"page cache", func(s *scene) { s.own(1).PageCache = true }, good, "in the memory of brokers 1, 2 and 3"},
-		{"page cache, with a leader too old to say so", func(s *scene) { s.own(2).PageCache = true }, good, "in the memory of"},
+		{"page cache, which only a follower reports", func(s *scene) { s.own(2).PageCache = true }, good, "in the memory of"},
 		{"not copied", (*scene).write, busy, "offset 100 waits for broker 3 to copy it"},
 		{"not synced", func(s *scene) { s.write(); s.own(1).Durable, s.follower(3).FetchEnd = 100, 105 }, busy,
 			"offset 100 waits for brokers 1 and 3 to write it to disk"},
@@ -86,7 +87,7 @@ func TestWrites(t *testing.T) {
 		{"a follower is frozen", func(s *scene) { s.write(); s.silence(3, healthcheck.ErrNoAnswer) }, warning,
 			"offset 100 waits for broker 3, which did not"},
 		{"frozen at rest", func(s *scene) { s.silence(3, healthcheck.ErrNoAnswer) }, warning, "the next write waits for broker 3"},
-		{"an old follower is not gone", func(s *scene) { s.silence(3, ops.ErrOlderVersion) }, good, "brokers 1, 2 and 3"},
+		{"one that refuses is not gone", func(s *scene) { s.silence(3, errors.New("it refuses")) }, good, "brokers 1, 2 and 3"},
 		{"nobody waits for who is out", func(s *scene) { s.shrink(2) }, good, "on disk at brokers 1 and 2"},
 		{"but for who joins", func(s *scene) { s.write(); s.shrink(2); s.follower(3).Joining = true }, busy,
 			"broker 3 to copy"},
@@ -174,8 +175,7 @@ func percentOf(t *testing.T, width string) float64 {
 	return n
 }
 
-// Weak-acks reports are filtered by topic, because an older broker reports all topics. Batches of clients that a
-// broker does not name are counted as others.
+// Weak-acks reports are filtered by topic. Batches of clients that a broker does not name are counted as others.
 func TestWeakWriters_AreAddedUp(t *testing.T) {
 	told := newBrokerResults[report.WeakAckStatus]()
 	told.byBroker[1] = report.WeakAckStatus{Topics: map[string]report.WeakAcks{"t": {One: 5, Zero: 4}, "secret": {One: 9}},

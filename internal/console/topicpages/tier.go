@@ -2,11 +2,9 @@ package topicpages
 
 import (
 	"context"
-	"errors"
 
 	"holdfast/internal/console"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops"
 	"holdfast/internal/serving/report"
 )
 
@@ -55,9 +53,6 @@ type storedSizes map[string]sum
 func storedSizesOf(r *console.Request) (storedSizes, error) {
 	return console.CachedIfReady(r, "stored sizes", listEvery, func(ctx context.Context) (storedSizes, error) {
 		status, err := report.TieredRoute.Read(ctx, r.Reports())
-		if errors.Is(err, ops.ErrNoSuchReport) {
-			return nil, nil
-		}
 		if err != nil || status.Tier == nil {
 			return nil, err
 		}

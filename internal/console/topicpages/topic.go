@@ -115,10 +115,9 @@ func partitionsOf(ctx context.Context, r *console.Request, t topic) []partition 
 	} else {
 		spans = offsetRangesOf(ctx, r, []topic{t})
 	}
-	set, _ := ackSettingsOf(r, t) // The settings are only needed for older brokers, whose reports do not include page-cache mode.
 	list := make([]partition, len(t.partitions))
 	for i, m := range t.partitions {
-		list[i] = newPartition(t.name, m, reports, set.Durability == "page-cache")
+		list[i] = newPartition(t.name, m, reports)
 		if s, ok := spans[topicPartition{t.name, m.Partition}]; ok {
 			list[i].Start, list[i].HighWatermark = s.start, s.end
 		}

@@ -96,5 +96,5 @@ func (p *partition) idleLabel() statusLabel {
 }
 
 // isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely
-// cannot send a report, such as an older version.
+// cannot send a report.
 func (x replica) isAbsent() bool { return x.Down || errors.Is(x.Silent, healthcheck.ErrNoAnswer) }

@@ -109,7 +109,7 @@ func newGroupDeny(existing, added []access.Rule) groupDeny {
 // overlap, both match the name of one of them, so only those names are tried. Brokers do not report which groups a token
 // lists, so a user who has some counts as allowed everything.
 func (d groupDeny) takesAccessFrom(u access.TokenUser) bool {
-	q := access.Request{Principal: u.Principal, Groups: access.NewUserGroups(nil, true), Host: u.Host, Networks: true}
+	q := access.Request{Principal: u.Principal, Groups: access.NewUserGroups(nil, true), Host: u.Host}
 	for _, rule := range slices.Concat(slices.Collect(d.denies.All()), d.allows[u.Principal], d.allows[access.Everybody]) {
 		q.Resource, q.Name = rule.Resource, rule.Name
 		for q.Operation = access.All + 1; q.Operation <= access.TwoPhaseCommit; q.Operation++ {

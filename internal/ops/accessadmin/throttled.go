@@ -33,7 +33,7 @@ func ReadThrottled(ctx context.Context, a *ops.Conn) Throttled {
 	}
 	t := Throttled{all: r.Throttled}
 	for _, p := range r.BlindSpots {
-		if p.Cause == drop.Silent || p.Cause == drop.Older {
+		if p.Cause == drop.Silent {
 			t.Unknown = append(t.Unknown, fmt.Sprintf("broker %d has not reported which clients it throttles", p.Broker))
 		}
 	}

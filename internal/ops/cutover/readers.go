@@ -88,8 +88,7 @@ type reader struct {
 
 func (g readPolicy) allows(r reader, topic string) bool {
 	host, _, _ := strings.Cut(r.host, "/") // a network is represented by its first address
-	answer := g.rules.Decide(access.Request{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
-		Networks: true})
+	answer := g.rules.Decide(access.Request{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic})
 	return slices.Contains(g.supers, r.who) || answer == access.Allowed || answer == access.NoACL && g.everyone
 }
 

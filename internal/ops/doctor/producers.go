@@ -28,7 +28,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 	r, err := ops.ProducersWithTimeout(ctx, a, filter)
 	if err != nil {
-		// An older cluster, which does not track dropped records, is assessed without them.
+		// Apache Kafka, which does not track dropped records, is assessed without them.
 		if hasEvidence || !errors.Is(err, ops.ErrNoSuchReport) {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
 		}
@@ -39,7 +39,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		// A broker that is down, or too old to track dropped records, is reported only if some producer has dropped
 		// records, because the counts shown may then be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
-		if givesCounts || !isDown && f.Cause != drop.Older {
+		if givesCounts || !isDown {
 			c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(f.String()))
 		}
 	}

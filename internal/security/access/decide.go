@@ -13,9 +13,6 @@ type Request struct {
 	Operation Operation
 	Resource  Resource
 	Name      string
-	// Networks is true if ACLs whose host is a CIDR network apply. Brokers of older versions never match such ACLs,
-	// and all brokers must decide alike.
-	Networks bool
 }
 
 // Decision is the result of evaluating the ACLs for a Request.

@@ -10,13 +10,13 @@ import (
 // origin is a client's address in every form in which the host field of an ACL can match the address.
 type origin struct {
 	forms hostForms
-	// address is the zero value if CIDR ACLs are disabled, if there are none, or if the client has no IP address.
+	// address is the zero value if there are no CIDR ACLs, or if the client has no IP address.
 	address netip.Addr
 }
 
 func (r *Rules) originOf(q Request) origin {
 	o := origin{forms: hosts(q.Host)}
-	if !q.Networks || r.networks == 0 {
+	if r.networks == 0 {
 		return o
 	}
 	if ip, err := netip.ParseAddr(q.Host); err == nil {

@@ -28,13 +28,11 @@ func TestNetworks_MatchByTheirBits(t *testing.T) {
 			denying := writing(c.network, Deny)
 			denying.Principal = Everybody
 			allowed, denied := rules.With(writing(c.network, Allow)), rules.With(writing(Wildcard, Allow)).With(denying)
-			for _, count := range []bool{true, false} {
-				q := Request{Principal: "User:a", Host: c.from, Operation: Write, Resource: Topic, Name: "t", Networks: count}
-				got := [4]bool{allowed.Decide(q) == Allowed, allowed.DecideAnywhere(q) == Allowed,
-					denied.Decide(q) != Allowed, denied.DecideAnywhere(q) != Allowed}
-				if in := c.in && count; got != [4]bool{in, in, in, in} {
-					t.Errorf("%+v, %d others, networks count %v: %v", c, others, count, got)
-				}
+			q := Request{Principal: "User:a", Host: c.from, Operation: Write, Resource: Topic, Name: "t"}
+			got := [4]bool{allowed.Decide(q) == Allowed, allowed.DecideAnywhere(q) == Allowed,
+				denied.Decide(q) != Allowed, denied.DecideAnywhere(q) != Allowed}
+			if got != [4]bool{c.in, c.in, c.in, c.in} {
+				t.Errorf("%+v, %d others: %v", c, others, got)
 			}
 		}
 	}

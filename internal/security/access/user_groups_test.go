@@ -94,8 +94,7 @@ func TestDecide_GroupsAreLikeOwnACLs(t *testing.T) {
 			}
 			own = own.With(r)
 		}
-		plain := access.Request{Principal: "User:ann", Host: "10.0.0.1", Operation: operation(2), Resource: access.Topic, Name: "t",
-			Networks: true}
+		plain := access.Request{Principal: "User:ann", Host: "10.0.0.1", Operation: operation(2), Resource: access.Topic, Name: "t"}
 		q := plain
 		q.Groups = groups
 		if stored.Decide(q) != own.Decide(plain) || stored.DecideAnywhere(q) != own.DecideAnywhere(plain) ||

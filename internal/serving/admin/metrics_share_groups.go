@@ -85,10 +85,9 @@ func (e emitter) shareTopic(q *ShareTopicMetrics) {
 	if q.LacksAttempts {
 		return
 	}
-	const level = " From feature level 22."
-	e.gauge("holdfast_queue_paused_records", "Waiting records that pause before their next attempt."+level, float64(q.Paused), l...)
-	e.counter("holdfast_queue_expired_locks_total", "Records whose lock ended before their worker answered."+stored+level,
+	e.gauge("holdfast_queue_paused_records", "Waiting records that pause before their next attempt.", float64(q.Paused), l...)
+	e.counter("holdfast_queue_expired_locks_total", "Records whose lock ended before their worker answered."+stored,
 		float64(q.ExpiredLocks), l...)
-	e.counter("holdfast_queue_redeliveries_total", "Deliveries of records that had failed before."+stored+level,
+	e.counter("holdfast_queue_redeliveries_total", "Deliveries of records that had failed before."+stored,
 		float64(q.Redeliveries), l...)
 }

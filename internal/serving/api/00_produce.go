@@ -90,9 +90,6 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	if q.TransactionID != nil && !a.may(r.Conn, wire.KeyProduce, "TransactionID", *q.TransactionID) {
 		return a.produceRefused(r, &q, kafka.ErrTransactionalIDAuthorizationFailed), nil
 	}
-	if q.TransactionID != nil && !a.hasTransactions() {
-		return a.produceRefused(r, &q, a.refuseTransaction(r)), nil
-	}
 	p := &producing{a: a, request: Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, signer: a.newDropTracker(r, &q)}
 	p.deadline = r.Received.Add(time.Duration(max(0, q.TimeoutMillis)) * time.Millisecond)
 	if a.settings().Access.Mode == config.SecurityEnforce {

@@ -12,7 +12,6 @@ package api
 //   - The request waits while the internal topic is being created, instead of
 //     COORDINATOR_NOT_AVAILABLE.
 //   - A broker without contact with the controller names no coordinator that may have been replaced (isolated.go).
-//   - Below the feature level of transactions, whoever looks for their coordinator is refused, as in InitProducerId.
 
 import (
 	"context"
@@ -74,7 +73,7 @@ func (a *API) wantsTransactions(r *Request, q *wire.FindCoordinatorRequest) bool
 	if r.Header.Version < 4 {
 		ids = []string{q.CoordinatorKey}
 	}
-	return a.hasTransactions() && slices.ContainsFunc(ids, func(id string) bool {
+	return slices.ContainsFunc(ids, func(id string) bool {
 		return a.sees(r.Conn, wire.KeyFindCoordinator, transactionCoordinators.field, id)
 	})
 }
@@ -125,8 +124,6 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 		return refuse(kafka.ErrInvalidRequest, "unknown coordinator type")
 	case !a.may(r.Conn, wire.KeyFindCoordinator, kind.field, key):
 		return refuse(permissionFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
-	case kind == &transactionCoordinators && !a.hasTransactions():
-		return refuse(a.refuseTransaction(r), noTransactions)
 	}
 	image := a.o.Quorum.Image()
 	t := image.TopicByName(kind.topic)

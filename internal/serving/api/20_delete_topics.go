@@ -30,12 +30,9 @@ func (a *API) deleteTopics(r *Request) (*Reply, Pending) {
 	if q.Removal != 0 && q.Removal != wire.RemovalNow {
 		return respond(r, deleteRefused(&q, kafka.ErrInvalidRequest, "unknown kind of removal")), nil
 	}
-	var command controller.DeleteTopics
+	command := controller.DeleteTopics{Now: q.Removal == wire.RemovalNow, At: a.o.Broker.Confirmer().Stamp()}
 	var refused []wire.DeleteTopicsResponseTopic
 	image := a.o.Quorum.Image()
-	if image.FeatureLevel() >= meta.LevelUndelete { // before it nothing is kept, and the controller may not know these fields
-		command.Now, command.At = q.Removal == wire.RemovalNow, a.o.Broker.Confirmer().Stamp()
-	}
 	add := func(ref controller.TopicRef) {
 		if answer, ok := a.mayDelete(r.Conn, image, ref); !ok {
 			refused = append(refused, answer)

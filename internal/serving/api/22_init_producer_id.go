@@ -14,9 +14,6 @@ package api
 //     id that exists is served.
 //   - A request that fences a producer waits until its transaction is aborted, and gets
 //     CONCURRENT_TRANSACTIONS only after a second.
-//   - Below the feature level of transactions a transactional id is refused: with
-//     TRANSACTIONAL_ID_AUTHORIZATION_FAILED for clients built on librdkafka, which
-//     would retry for ever, and with UNSUPPORTED_VERSION for others.
 
 import (
 	"context"

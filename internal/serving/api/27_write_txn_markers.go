@@ -26,18 +26,14 @@ import (
 
 func (c txnCall) writeMarkers(q *wire.WriteTxnMarkersRequest) (*Reply, Pending) {
 	refusal := txnsvc.Result{Code: c.authorize("", "")}
-	switch {
-	case refusal.Code != kafka.ErrNone:
-		refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")
-	case !c.a.hasTransactions():
-		refusal = txnsvc.Result{Code: kafka.ErrUnsupportedVersion, Message: noTransactions}
-	default:
+	if refusal.Code == kafka.ErrNone {
 		return c.later(func(ctx context.Context) wire.Message {
 			return c.eachMarker(q, func(m *wire.WriteTxnMarkersRequestMarker, p kafka.TopicPartition) txnsvc.Result {
 				return c.endForOperator(ctx, m, p)
 			})
 		})
 	}
+	refusal.Message = needs(c.request.Conn, wire.KeyWriteTxnMarkers, "", "")
 	return c.now(c.eachMarker(q, func(*wire.WriteTxnMarkersRequestMarker, kafka.TopicPartition) txnsvc.Result { return refusal }))
 }
 

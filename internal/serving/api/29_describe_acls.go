@@ -3,10 +3,6 @@ package api
 // DescribeAcls, key 29, versions 1 to 3.
 //
 // Behaviours: a filter with a value that is not known finds nothing.
-//
-// Deviations from Apache Kafka:
-//   - Below the feature level that has access rules: SECURITY_DISABLED, as Kafka answers
-//     without an authorizer.
 
 import (
 	"holdfast/internal/protocol/kafka"

@@ -5,7 +5,6 @@ package api
 // Behaviours: a rule that exists is no error.
 //
 // Deviations from Apache Kafka:
-//   - Below the feature level that has access rules: SECURITY_DISABLED for each.
 //   - A rule with a value that only filters have, or without a host, is INVALID_REQUEST.
 //   - So is a new rule that can match nothing: for a host name, another type of principal than
 //     User, or a name that no topic can have.

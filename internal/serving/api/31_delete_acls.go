@@ -6,7 +6,6 @@ package api
 // is in the answer to each.
 //
 // Deviations from Apache Kafka:
-//   - Below the feature level that has access rules: SECURITY_DISABLED for each.
 //   - Any number of rules can be removed at once. More than 1,000 are removed in several
 //     steps; if one fails, the answer has the error and what was removed before.
 

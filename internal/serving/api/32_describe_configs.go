@@ -16,12 +16,11 @@ package api
 //   - Holdfast's commands also get the defaults that Kafka omits, which `cluster config get` shows.
 //   - tests/compat/settings/testdata/differences.txt lists the differences of single settings.
 //   - Broker loggers are listed without settings; client metrics have none.
-//   - A group has no settings of streams groups. Those of share groups are listed from their feature level on.
+//   - A group has no settings of streams groups.
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -130,11 +129,8 @@ func (a *API) describeResource(r *Request, q *wire.DescribeConfigsRequest,
 		if in.ResourceName == "" {
 			return refuse(kafka.ErrInvalidRequest, "the name is missing")
 		}
-		if in.ResourceType == wire.ConfigResourceTypeGroupConfig && image.FeatureLevel() >= meta.LevelTransactions {
+		if in.ResourceType == wire.ConfigResourceTypeGroupConfig {
 			list = a.settings().DescribeGroup(image.Config(meta.GroupResource(in.ResourceName)))
-		}
-		if image.FeatureLevel() < meta.LevelShareGroups {
-			list = slices.DeleteFunc(list, func(d config.Described) bool { return config.IsShareGroupKey(d.Key.Name) })
 		}
 	default:
 		return refuse(kafka.ErrInvalidRequest, "resources of this type have no settings here")

@@ -33,7 +33,7 @@ func (a *API) incrementalAlterConfigs(r *Request) (*Reply, Pending) {
 			changes.results = append(changes.results, configOutcome{kafka.ErrInvalidRequest, "unknown operation"})
 			continue
 		}
-		change.RemoveNow = in.RemoveNow && a.keepsRemovedSettings()
+		change.RemoveNow = in.RemoveNow
 		a.askFor(r, &changes, in.ResourceType, in.ResourceName, change)
 	}
 	answer := func() wire.Message {

@@ -21,7 +21,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -98,7 +97,7 @@ func (a *API) reassign(ctx context.Context, r *Request, command controller.Alter
 		refusals = a.o.DropRefusals(ctx, all)
 	}
 	command.Reassignments = nil
-	command.Recovery = intent == wire.IntentAllowLoss && a.o.Quorum.Image().FeatureLevel() >= meta.LevelGuards
+	command.Recovery = intent == wire.IntentAllowLoss
 	for i, one := range all {
 		if refusals[i] == nil {
 			command.Reassignments = append(command.Reassignments, one)

@@ -11,7 +11,7 @@ package api
 //   - metadata.version is always 25, which every tool of Kafka 4 can name.
 //   - holdfast.version is the feature level of our metadata log. It rises to what every
 //     registered broker knows, and never falls.
-//   - transaction.version, group.version and share.version rise with holdfast.version, and cannot be set.
+//   - transaction.version, group.version and share.version are fixed.
 
 import (
 	"context"
@@ -35,23 +35,16 @@ const ownFeature = meta.FeatureName
 type feature struct {
 	name            string
 	min, max, level int16
-	since           meta.FeatureLevel // ours, with which it rises
 }
 
 // featuresAt are the features of a cluster at one of our levels.
 func featuresAt(own meta.FeatureLevel) []feature {
-	following := func(name string, level int16, since meta.FeatureLevel) feature {
-		if own < since {
-			return feature{name: name, max: level, since: since}
-		}
-		return feature{name: name, max: level, level: level}
-	}
 	return []feature{
-		following("group.version", 1, meta.LevelTransactions),
-		{name: ownFeature, min: int16(meta.FeatureLevelMin), max: int16(meta.FeatureLevelMax), level: int16(own)},
+		{name: "group.version", max: 1, level: 1},
+		{name: ownFeature, min: int16(meta.MinServingLevel), max: int16(meta.FeatureLevelMax), level: int16(own)},
 		{name: "metadata.version", min: metadataVersion, max: metadataVersion, level: metadataVersion},
-		following("share.version", 2, meta.LevelShareGroups),
-		following("transaction.version", 2, meta.LevelTransactions),
+		{name: "share.version", max: 2, level: 2},
+		{name: "transaction.version", max: 2, level: 2},
 	}
 }
 
@@ -106,9 +99,6 @@ func (a *API) featureRefusal(u *wire.UpdateFeaturesRequestFeatureUpdate, version
 			return ""
 		case f.level > u.MaxVersionLevel:
 			return fmt.Sprintf("%s is at level %d, and cannot go back", f.name, f.level)
-		case f.level == 0 && u.MaxVersionLevel <= f.max:
-			return fmt.Sprintf("%s rises to %d with %s %d: run `holdfast cluster upgrade`",
-				f.name, f.max, ownFeature, f.since)
 		default:
 			return fmt.Sprintf("%s is at level %d, and this version supports the levels %d to %d", f.name, f.level, f.min, f.max)
 		}

@@ -4,8 +4,7 @@ package api
 //
 //	1 a pattern; the member brings its own id (KIP-1082)
 //
-// Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
-// level that has it, too: a librdkafka that does not find it looks for a broker that has it, for ever and in silence.
+// Behaviours: it is answered when what the reply says about its member is durable.
 //
 // Deviations from Apache Kafka:
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
@@ -15,7 +14,6 @@ package api
 import (
 	"fmt"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/groupconsumer"
@@ -23,10 +21,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
-
-// noConsumerProtocol is what clients are told until the cluster has the feature level.
-const noConsumerProtocol = "this cluster does not have the consumer protocol of groups yet: run `holdfast cluster upgrade`, " +
-	"or set group.protocol=classic"
 
 func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 	q := wire.NewConsumerGroupHeartbeatRequest()
@@ -79,14 +73,11 @@ func (a *API) complainOfHeartbeat(r *Request, name string, code kafka.ErrorCode,
 	}
 }
 
-// checkedHeartbeat does what needs no coordinator: rights, the feature level and the form of the request.
+// checkedHeartbeat does what needs no coordinator: rights and the form of the request.
 func (a *API) checkedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest) (*groupconsumer.Request, *groupconsumer.Refusal) {
 	const key = wire.KeyConsumerGroupHeartbeat
 	if code := a.refusal(r.Conn, key, "Group", q.Group); code != kafka.ErrNone {
 		return nil, &groupconsumer.Refusal{Code: code, Why: needs(r.Conn, key, "Group", q.Group)}
-	}
-	if a.o.Quorum.Image().FeatureLevel() < meta.LevelTransactions {
-		return nil, &groupconsumer.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noConsumerProtocol}
 	}
 	for _, topic := range q.SubscribedTopicNames {
 		if code := a.refusal(r.Conn, key, "Topics", topic); code != kafka.ErrNone {

@@ -4,8 +4,7 @@ package api
 //
 //	1 the protocol of each member (KIP-1099)
 //
-// Behaviours: a classic group gets GROUP_ID_NOT_FOUND, which makes clients fall back to DescribeGroups. Every group
-// gets that error while the cluster's feature level is too low for the consumer protocol.
+// Behaviours: a classic group gets GROUP_ID_NOT_FOUND, which makes clients fall back to DescribeGroups.
 //
 // Deviations from Apache Kafka:
 //   - A member's assignment includes the partitions that the member was told to revoke and still holds. Tagged

@@ -2,9 +2,7 @@ package api
 
 // ShareGroupHeartbeat, key 76, version 1 (KIP-932).
 //
-// Behaviours: the response is sent once the member state that it reports is durable. The API is advertised even if
-// the feature level is too low for share groups, because librdkafka would otherwise silently look for another
-// coordinator forever.
+// Behaviours: the response is sent once the member state that it reports is durable.
 //
 // Deviations from Apache Kafka:
 //   - The response to the first heartbeat already has the assignment, which is every partition of the subscribed
@@ -13,7 +11,6 @@ package api
 //   - After `cluster recover`, a response has no member id. See echoedID.
 
 import (
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/coordinator/sharegroup"
@@ -21,19 +18,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// noShareGroups is the error message for share group requests while the cluster's feature level is too low.
-const noShareGroups = "this cluster does not have share groups yet: run `holdfast cluster upgrade`, or use a consumer group"
-
-func (a *API) hasShareGroups() bool {
-	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelShareGroups
-}
-
-// shareRefusal checks that the feature level allows share groups and that the client is authorized for the named
-// resource. It returns nil if both checks pass. Every share group request starts with it.
+// shareRefusal checks that the client is authorized for the named resource, and returns nil if it is. Every share group
+// request starts with it.
 func (a *API) shareRefusal(r *Request, field, name string) *sharegroup.Refusal {
-	if !a.hasShareGroups() {
-		return &sharegroup.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noShareGroups}
-	}
 	if code := a.refusal(r.Conn, r.Header.Key, field, name); code != kafka.ErrNone {
 		return &sharegroup.Refusal{Code: code, Why: needs(r.Conn, r.Header.Key, field, name)}
 	}

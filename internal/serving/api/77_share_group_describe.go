@@ -1,9 +1,6 @@
 package api
 
 // ShareGroupDescribe, key 77, version 1 (KIP-932).
-//
-// Behaviours: while the feature level is too low for share groups, each requested group gets UNSUPPORTED_VERSION
-// with an explanation.
 
 import (
 	"holdfast/internal/coordinator/groupsvc"
@@ -20,10 +17,7 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	names := firsts(q.GroupIDs, func(id *string) string { return *id })
 	g := a.newGrouped(r, len(names), groupWait)
 	tickets := a.once(r, g.waiter, names, func(i int) *groupsvc.Ticket {
-		switch {
-		case !a.hasShareGroups():
-			return groupsvc.Refused(g.waiter, kafka.ErrUnsupportedVersion)
-		case names[i] == "":
+		if names[i] == "" {
 			return groupsvc.Refused(g.waiter, kafka.ErrInvalidGroupID)
 		}
 		return a.o.Coord.DescribeShares(g.waiter, names[i])
@@ -33,11 +27,8 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 		for i, p := range parts {
 			one := wire.NewShareGroupDescribeResponseGroup()
 			one.GroupID, one.ErrorCode = names[i], int16(p.Code)
-			switch p.Code {
-			case kafka.ErrNone:
+			if p.Code == kafka.ErrNone {
 				one = a.describableShares(r.Conn, p.Value.(wire.ShareGroupDescribeResponseGroup))
-			case kafka.ErrUnsupportedVersion:
-				one.ErrorMessage = new(noShareGroups)
 			}
 			if q.IncludeAuthorizedOperations && one.ErrorCode == 0 {
 				one.AuthorizedOperations = a.operationsOn(r.Conn, access.Group, one.GroupID)

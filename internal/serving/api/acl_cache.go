@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -24,7 +23,6 @@ type aclCache struct {
 	restarts int64 // After the log of uses through groups has restarted, each use must be recorded again.
 	rules    *access.Rules
 	settings *config.Broker
-	level    meta.FeatureLevel               // Determines whether ACLs for network ranges and for groups apply.
 	known    map[aclCacheKey]kafka.Principal // The value is the group that gave the permission, or empty.
 	all      *atomic.Int64                   // The number of cache entries of all connections together.
 	closed   bool
@@ -56,14 +54,13 @@ func (a *API) authorizeByACLs(c *Conn, x *permission, name string, uses bool) ac
 		return evaluate(groups)
 	}
 	settings, image := a.settings(), a.o.Quorum.Image()
-	rules, level, restarts := image.Rules(), image.FeatureLevel(), a.groupUses.restarts.Load()
+	rules, restarts := image.Rules(), a.groupUses.restarts.Load()
 	has := &c.clearances
 	has.mu.Lock()
 	defer has.mu.Unlock()
-	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.level != level ||
-		has.groups != groups || has.restarts != restarts {
+	if has.rules != rules || has.settings != settings || has.who != c.Principal || has.groups != groups || has.restarts != restarts {
 		has.forgetLocked()
-		has.rules, has.settings, has.who, has.level, has.all = rules, settings, c.Principal, level, &a.clearances
+		has.rules, has.settings, has.who, has.all = rules, settings, c.Principal, &a.clearances
 	}
 	// Assign even if the groups are equal: the comparison above is quick only for strings that share their bytes.
 	has.groups, has.restarts = groups, restarts

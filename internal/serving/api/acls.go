@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -12,11 +11,8 @@ import (
 
 // aclRefusal returns the error with which a whole ACL request is rejected, or ErrNone if the request may proceed.
 func (a *API) aclRefusal(c *Conn, key kafka.APIKey) (code kafka.ErrorCode, why string) {
-	switch {
-	case !a.may(c, key, "", ""):
+	if !a.may(c, key, "", "") {
 		return kafka.ErrClusterAuthorizationFailed, needs(c, key, "", "")
-	case a.o.Quorum.Image().FeatureLevel() < meta.LevelSecurity:
-		return kafka.ErrSecurityDisabled, "the cluster has no ACLs yet: when every broker runs this version, run `holdfast cluster upgrade`"
 	}
 	return kafka.ErrNone, ""
 }

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,10 +87,6 @@ func (a *API) configTarget(kind wire.ConfigResourceType, name string) (kafka.Err
 		if name == "" {
 			return kafka.ErrInvalidRequest, "a group's settings need the group's name"
 		}
-		if level := a.o.Quorum.Image().FeatureLevel(); level < meta.LevelTransactions { // an older controller would not say what helps
-			return kafka.ErrInvalidConfig, fmt.Sprintf("settings of single groups need feature level %d, but the cluster is at %d: when "+
-				"every broker runs this version, run `holdfast cluster upgrade`", meta.LevelTransactions, level)
-		}
 		return kafka.ErrNone, ""
 	}
 	return kafka.ErrInvalidRequest, "resources of this type have no settings"
@@ -108,9 +103,7 @@ func (a *API) thisBroker(name string) (kafka.ErrorCode, string) {
 
 // change submits what was asked and fills the outcomes in.
 func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
-	if a.keepsRemovedSettings() {
-		changes.command.At = a.o.Broker.Confirmer().Stamp()
-	}
+	changes.command.At = a.o.Broker.Confirmer().Stamp()
 	reply, err := a.submitFor(ctx, r, changes.command)
 	for n, i := range changes.asked {
 		switch {
@@ -150,7 +143,7 @@ func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name stri
 			guarded++
 		}
 	}
-	if replace && name == "" { // an older controller removes what is not named
+	if replace && name == "" { // it counts as a change of what it does not name
 		for key := range a.o.Quorum.Image().Config(meta.ClusterResource()) {
 			if config.IsSecurity(key) {
 				fields = []string{"Security"}

@@ -3,8 +3,7 @@ package api
 // A broker's web console sends Kafka requests on behalf of a browser, with the permissions of the browser's user
 // and with the browser's address (decisions/0027). To reach another broker, the console authenticates as a broker,
 // and then hands the connection over to the user with a SaslAuthenticate request that carries the principal and the
-// address. An older broker responds with ILLEGAL_SASL_STATE. The user's groups are in a tagged field, which brokers
-// below meta.LevelGroupACLs skip. The groups are sent at every level, because the connection may outlive an upgrade.
+// address. The user's groups are in a tagged field.
 
 import (
 	"context"

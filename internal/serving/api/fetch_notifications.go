@@ -4,7 +4,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -128,7 +127,6 @@ func (n *openSession) endLocked() {
 type consumerContext struct {
 	rules     *access.Rules
 	settings  *config.Broker
-	level     meta.FeatureLevel // Some ACLs apply only from a certain level on.
 	groups    access.UserGroups
 	client    string // The client's HOST:PORT, because ACLs can depend on the host.
 	rack      string
@@ -140,7 +138,7 @@ func (f *fetching) due() []*session.Partition {
 	n := f.session
 	if !f.reader.isReplica() {
 		image, c := f.a.o.Quorum.Image(), f.request.Conn
-		now := consumerContext{rules: image.Rules(), settings: f.a.settings(), level: image.FeatureLevel(), groups: c.UserGroups(),
+		now := consumerContext{rules: image.Rules(), settings: f.a.settings(), groups: c.UserGroups(),
 			client: c.Client, rack: f.reader.rack, isolation: f.q.IsolationLevel}
 		if now != n.view {
 			n.view = now

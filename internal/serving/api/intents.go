@@ -38,12 +38,9 @@ func (a *API) intentCommand(ctx context.Context, q *wire.AlterPartitionAssignmen
 	stages := map[int8]meta.Stage{wire.IntentCancelDrain: meta.Staying, wire.IntentDrain: meta.Draining,
 		wire.IntentDecommission: meta.Leaving}
 	stage, marks := stages[q.Intent]
-	switch level := a.o.Quorum.Image().FeatureLevel(); {
+	switch {
 	case len(q.Topics) == 0 && (q.Intent == wire.IntentDemote || q.Intent == wire.IntentPromote):
-		return demotionCommand(level, q)
-	case level < meta.LevelMoves: // An older controller may not know the command.
-		return nil, refuse(kafka.ErrUnsupportedVersion, fmt.Sprintf("drains and balances need feature level %d, and the cluster is at %d: "+
-			"upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelMoves, level))
+		return demotionCommand(q)
 	case len(q.Topics) > 0:
 		return nil, refuse(kafka.ErrInvalidRequest, "a request has an intent or topics, not both")
 	case q.Intent == wire.IntentBalance, q.Intent == wire.IntentStopBalance:
@@ -66,11 +63,8 @@ func (a *API) intentCommand(ctx context.Context, q *wire.AlterPartitionAssignmen
 	return mark, nil
 }
 
-func demotionCommand(level meta.FeatureLevel, q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
+func demotionCommand(q *wire.AlterPartitionAssignmentsRequest) (controller.Command, error) {
 	switch {
-	case level < meta.LevelDemotion:
-		return nil, &controller.Error{Code: kafka.ErrUnsupportedVersion, Message: fmt.Sprintf("demoting a broker needs feature level %d, "+
-			"and the cluster is at %d: upgrade all brokers, then run `holdfast cluster upgrade`", meta.LevelDemotion, level)}
 	case len(q.Brokers) != 1:
 		return nil, &controller.Error{Code: kafka.ErrInvalidRequest, Message: "name one broker: only one can be demoted"}
 	case q.Intent == wire.IntentDemote:

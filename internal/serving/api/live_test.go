@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
@@ -29,8 +28,7 @@ const address = "broker:9092"
 // live is a broker in memory and one connection to it. Requests and replies are
 // encoded by a Kafka client's own library, so that a mistake of our codec shows.
 type live struct {
-	level  meta.FeatureLevel // the newest that its version knows; 0: all
-	memory int64             // the limit of its container; 0: none
+	memory int64 // the limit of its container; 0: none
 	t      testing.TB
 	ground *env.Test
 	config *config.Broker
@@ -94,7 +92,7 @@ func newLive(t testing.TB, extra ...config.Setting) *live {
 func (l *live) start() {
 	l.t.Helper()
 	n, err := node.Start(context.Background(), node.Options{Env: l.ground.Env, Config: l.config, DataDir: "/data", Version: "test",
-		Log: slog.New(l.log), Level: l.level, Memory: l.memory})
+		Log: slog.New(l.log), Memory: l.memory})
 	if err != nil {
 		l.t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/logtest"
@@ -113,42 +112,6 @@ func TestMessageSets_AreRefusedWithAReason(t *testing.T) {
 		}
 		if got := log.String(); strings.Count(got, "set its protocol version") != 2 {
 			t.Errorf("the log says:\n%s", got)
-		}
-	})
-}
-
-// TestTransactions_AreRefusedAtOnce: below their feature level each client gets a code at which it gives up,
-// and the log says who wanted what.
-func TestTransactions_AreRefusedAtOnce(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		log := new(logtest.Buffer)
-		l := newLive(t)
-		l.log = slog.NewTextHandler(log, nil)
-		l.level = meta.LevelTransactions - 1
-		l.start()
-		defer l.stop()
-		for software, want := range map[string]kafka.ErrorCode{"apache-kafka-java": kafka.ErrUnsupportedVersion, "kgo": kafka.ErrUnsupportedVersion,
-			"librdkafka": kafka.ErrTransactionalIDAuthorizationFailed, "": kafka.ErrTransactionalIDAuthorizationFailed} {
-			c := l.dial()
-			if software != "" {
-				hello := kmsg.NewPtrApiVersionsRequest()
-				hello.Version, hello.ClientSoftwareName, hello.ClientSoftwareVersion = 3, software, "1.0"
-				ask[*kmsg.ApiVersionsResponse](c, hello)
-			}
-			find := kmsg.NewPtrFindCoordinatorRequest()
-			find.Version, find.CoordinatorType, find.CoordinatorKeys = 4, 1, []string{"x"}
-			if got := kafka.ErrorCode(ask[*kmsg.FindCoordinatorResponse](c, find).Coordinators[0].ErrorCode); got != want {
-				t.Errorf("%q looks for a coordinator: %v, want %v", software, got, want)
-			}
-			begin := kmsg.NewPtrInitProducerIDRequest()
-			begin.Version, begin.TransactionalID = 4, text("x")
-			if got := kafka.ErrorCode(ask[*kmsg.InitProducerIDResponse](c, begin).ErrorCode); got != want {
-				t.Errorf("%q begins: %v, want %v", software, got, want)
-			}
-			_ = c.c.Close()
-		}
-		if got := log.String(); strings.Count(got, "holdfast cluster upgrade") != 2 || !strings.Contains(got, "client_id=test") {
-			t.Errorf("want one line for each request in the log:\n%s", got)
 		}
 	})
 }

@@ -228,7 +228,7 @@ func submitFailed(err error) (code int16, leader int32, unknown bool) {
 }
 
 func (d *Door) pull(r *Request, q *wire.PullMetadataRequest) Pending {
-	from, most, takesPieces, at := kafka.Offset(q.From), int(q.MaxBytes), q.TakesPieces, int(q.SnapshotAt)
+	from, most, at := kafka.Offset(q.From), int(q.MaxBytes), int(q.SnapshotAt)
 	return later(r, min(max(millis(q.MaxWaitMillis), time.Second), pullWaitMax), func(ctx context.Context) wire.Message {
 		out := wire.NewPullMetadataResponse()
 		if d.o.Services.Pull == nil {
@@ -242,9 +242,7 @@ func (d *Door) pull(r *Request, q *wire.PullMetadataRequest) Pending {
 			out.ErrorCode, out.LeaderID, _ = submitFailed(err)
 			return &out
 		}
-		if takesPieces {
-			got = got.Piece(at)
-		}
+		got = got.Piece(at)
 		out.SnapshotSize, out.SnapshotSum = int32(got.SnapshotSize), int32(got.SnapshotSum)
 		out.Snapshot, out.Entries, out.Committed = got.Snapshot, got.Entries, int64(got.Committed)
 		out.Start = got.Start

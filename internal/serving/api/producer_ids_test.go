@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -52,21 +51,19 @@ func TestInitProducerID_NoIDIsGivenTwice(t *testing.T) {
 	})
 }
 
-// TestInitProducerID_Refusals: an empty transactional id, and one below the feature level of transactions.
+// TestInitProducerID_Refusals: an empty transactional id.
 func TestInitProducerID_Refusals(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		l := newLive(t)
-		l.level = meta.LevelTransactions - 1
-		l.start()
+		l := startLive(t)
 		defer l.stop()
 		c := l.dial()
 		defer c.c.Close()
 		for version := range int16(6) {
-			for id, want := range map[string]kafka.ErrorCode{"tx": kafka.ErrTransactionalIDAuthorizationFailed, "": kafka.ErrInvalidRequest} {
-				p := c.initProducer(version, func(q *kmsg.InitProducerIDRequest) { q.TransactionalID, q.TransactionTimeoutMillis = &id, 1000 })
-				if kafka.ErrorCode(p.ErrorCode) != want || p.ProducerID != -1 || p.ProducerEpoch != -1 {
-					t.Errorf("version %d, transactional id %q: %+v, want code %d and no id", version, id, p, want)
-				}
+			p := c.initProducer(version, func(q *kmsg.InitProducerIDRequest) {
+				q.TransactionalID, q.TransactionTimeoutMillis = new(""), 1000
+			})
+			if kafka.ErrorCode(p.ErrorCode) != kafka.ErrInvalidRequest || p.ProducerID != -1 || p.ProducerEpoch != -1 {
+				t.Errorf("version %d: %+v, want INVALID_REQUEST and no id", version, p)
 			}
 		}
 	})

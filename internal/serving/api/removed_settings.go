@@ -13,11 +13,6 @@ import (
 	"holdfast/internal/config"
 )
 
-// keepsRemovedSettings reports whether the controller knows the fields of a command that concern removed settings.
-func (a *API) keepsRemovedSettings() bool {
-	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelRemovedSettings
-}
-
 // describedRemoved returns an entry for each removed setting in force. The entries have the source of a default, so
 // that tools do not try to remove them.
 func (a *API) describedRemoved(t *meta.Topic) (list []config.Described) {

@@ -21,7 +21,7 @@ type Reporter interface {
 	// NoBroker for a client.
 	Report(ctx context.Context, asker kafka.BrokerID, route string) ([]byte, error)
 	// ReportOf requests the response for an admin route from another member. It returns ErrUnsupportedVersion if
-	// that member is too old.
+	// that member does not have the route.
 	ReportOf(ctx context.Context, member kafka.BrokerID, route string) ([]byte, error)
 }
 

@@ -10,7 +10,6 @@ package api
 import (
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
@@ -80,9 +79,6 @@ func (a *API) fetchOffsetFloors(q wire.OffsetFetchRequestGroup, deadline func() 
 // Such a topic might list the group in retention.groups.
 func (a *API) isAhead(q wire.OffsetFetchRequestGroup) bool {
 	image := a.o.Quorum.Image()
-	if image.FeatureLevel() < meta.LevelUnread {
-		return false
-	}
 	for _, asked := range q.Topics {
 		t := image.TopicByID(asked.TopicID)
 		for _, index := range asked.Partitions {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/protocol/kafka"
 )
@@ -15,14 +14,6 @@ import (
 type Verifier interface {
 	Verify(ctx context.Context, transactionalID string, add bool, claims []txnsvc.Claim) []txnsvc.Verdict
 }
-
-// hasTransactions reports whether the cluster's feature level allows them.
-func (a *API) hasTransactions() bool {
-	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelTransactions
-}
-
-// noTransactions is what a client is told that wants transactions below that level.
-const noTransactions = "transactions are not switched on in this cluster yet: upgrade every broker, then run `holdfast cluster upgrade`"
 
 // whyRefused explains a coordinator's refusal in the log. Most answers have no room for a message.
 func whyRefused(id string, code kafka.ErrorCode, maxTimeout time.Duration) string {
@@ -40,16 +31,4 @@ func whyRefused(id string, code kafka.ErrorCode, maxTimeout time.Duration) strin
 		return why + ": its coordinator has no room for more ids or partitions; reuse ids, or lower transactional.id.expiration.ms"
 	}
 	return why
-}
-
-// refuseTransaction says in the log who wants transactions, and returns the code by which
-// the client learns that there are none. UNSUPPORTED_VERSION says so, and ends every client
-// that was tried but librdkafka: that one tries again for ever, unless the code is one of
-// the few that it takes for final. It shows the message as well.
-func (a *API) refuseTransaction(r *Request) kafka.ErrorCode {
-	a.complain(r, kafka.ErrUnsupportedVersion, "", noTransactions)
-	if s := r.Conn.Software.Load(); s == nil || s.isLibrdkafka() {
-		return kafka.ErrTransactionalIDAuthorizationFailed
-	}
-	return kafka.ErrUnsupportedVersion
 }

@@ -39,17 +39,8 @@ func newTxnCall(a *API, r *Request) txnCall {
 	return txnCall{a: a, coordinator: a.o.Transactions, request: kept}
 }
 
-// refusal returns the error code if the client may not use the transactional id or the cluster does not support
-// transactions, and ErrNone otherwise.
-func (c txnCall) refusal(id string) kafka.ErrorCode {
-	if code := c.authorize("TransactionalID", id); code != kafka.ErrNone {
-		return code
-	}
-	if !c.a.hasTransactions() {
-		return c.a.refuseTransaction(c.request)
-	}
-	return kafka.ErrNone
-}
+// refusal returns the error code if the client may not use the transactional id, and ErrNone otherwise.
+func (c txnCall) refusal(id string) kafka.ErrorCode { return c.authorize("TransactionalID", id) }
 
 // authorize checks the permission that the given request field requires on the named resource. It returns ErrNone
 // or the authorization error.

@@ -21,7 +21,7 @@ const (
 	atLeastZero = -3
 )
 
-// AtLeast encodes a lag that omits partitions. The result is negative, so brokers of older versions read it as unknown.
+// AtLeast encodes a lag that omits partitions. The result is negative.
 func AtLeast(lag int64) int64 { return atLeastZero - lag }
 
 // LagLog holds the lag of the groups that one broker coordinates or has coordinated. It stores only the changes. The

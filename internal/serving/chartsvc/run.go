@@ -112,7 +112,6 @@ func (s *Service) announce(ctx context.Context) {
 }
 
 // askOthers requests a route from the brokers other than this one, and calls `take` concurrently with each response.
-// A broker of an older version answers with an error, and is left out like a broker that does not answer.
 func (s *Service) askOthers(ctx context.Context, ids []kafka.BrokerID, route string, take func(kafka.BrokerID, []byte)) {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, peerTimeout)
 	defer cancel()

@@ -49,7 +49,6 @@ type ProblemCause string
 // These are the reasons why a broker's part of a report can be incomplete or unreliable.
 const (
 	Silent ProblemCause = "silent" // The broker did not respond, so its evidence is unknown and was not accepted.
-	Older  ProblemCause = "older"  // The broker runs an older version that collects no evidence.
 	// The broker cannot write its evidence file, so a restart would undo the latest changes.
 	Unsaved ProblemCause = "unsaved"
 	// Evidence from before the time in Detail may be missing. Accepting all evidence clears this problem.
@@ -62,8 +61,6 @@ func (f ReportProblem) String() string {
 	switch f.Cause {
 	case Silent:
 		return fmt.Sprintf("broker %d has not answered, so its producer errors are unknown (%s)", f.Broker, f.Detail)
-	case Older:
-		return fmt.Sprintf("broker %d runs an older version, which records no producer errors", f.Broker)
 	case Unsaved:
 		return fmt.Sprintf("broker %d %s. A restart would undo the last changes of its producer errors: check its disk", f.Broker, f.Detail)
 	case Unreadable:

@@ -31,12 +31,9 @@ func (k *Store) Report(ctx context.Context, call drop.Call) drop.Report {
 	parts := map[kafka.BrokerID]drop.Part{}
 	var problems []drop.ReportProblem
 	for _, id := range brokers {
-		switch o := outcomes[id]; {
-		case errors.Is(o.err, kafka.ErrUnsupportedVersion):
-			problems = append(problems, drop.ReportProblem{Broker: id, Cause: drop.Older})
-		case o.err != nil:
+		if o := outcomes[id]; o.err != nil {
 			problems = append(problems, drop.ReportProblem{Broker: id, Cause: drop.Silent, Detail: o.err.Error()})
-		default:
+		} else {
 			parts[id] = o.answer
 		}
 	}

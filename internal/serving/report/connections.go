@@ -29,7 +29,7 @@ type ConnectionGroup struct {
 	Address     string          `json:"address"`
 	Connections int             `json:"connections"`
 	Idle        int             `json:"idle_connections"` // Idle counts the connections without a request in the last minute.
-	// FromBrokers counts the connections that other brokers have opened. Older brokers do not report it.
+	// FromBrokers counts the connections that other brokers have opened.
 	FromBrokers int `json:"broker_connections,omitempty"`
 	// BytesIn and BytesOut count what the broker has received and sent on these connections since they were opened.
 	BytesIn  int64 `json:"bytes_in"`

@@ -16,12 +16,12 @@ var (
 	StatusRoute = Route[BrokerStatus]{Path: "/v1/status", isValid: func(s BrokerStatus) bool { return len(s.Checks) > 0 }}
 	// RecheckRoute makes the broker probe all its peer links first, which takes up to a second.
 	RecheckRoute = StatusRoute.With("?links")
-	// IntroductionRoute returns only the ids and the members. An older broker returns its status, which has the same fields.
+	// IntroductionRoute returns only the ids and the members.
 	IntroductionRoute = Route[Introduction]{Path: "/v1/status?brief"}
 	// PartitionsRoute returns the broker's replicas. It accepts Selection.Query or TopicsQuery.
 	PartitionsRoute = Route[PartitionStatuses]{Path: "/v1/partitions"}
 	// RefusingRoute returns only the partitions that the broker leads and that reject writes for a reason not visible in the
-	// metadata. An older broker returns all partitions.
+	// metadata.
 	RefusingRoute = PartitionsRoute.With("?refusing")
 	// UnsettledRoute returns the cluster's unhealthy partitions. It accepts UnsettledQuery.
 	UnsettledRoute = Route[Unsettled]{Path: "/v1/unsettled"}

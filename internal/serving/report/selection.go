@@ -9,7 +9,7 @@ import (
 )
 
 // Selection selects a range of partitions of one topic. The cost of a report on a selection does not depend on the
-// number of other partitions. An older broker may return more than was selected.
+// number of other partitions.
 type Selection struct {
 	Topic string
 	From  kafka.PartitionIndex
@@ -38,8 +38,7 @@ const (
 )
 
 // TopicsQuery returns the URL query that selects whole topics. For no topics or too many it returns "", which
-// selects all. Several topics use the key topics=, which an older broker ignores and answers with all topics. With
-// a repeated topic= it would return only the first.
+// selects all. Several topics use the key topics=.
 func TopicsQuery(topics []string) string {
 	if len(topics) == 1 {
 		return Selection{Topic: topics[0]}.Query()

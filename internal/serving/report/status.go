@@ -26,7 +26,7 @@ type BrokerStatus struct {
 	Signs     bool           `json:"signs,omitempty"`   // ProducersRoute may have signs from this broker
 	Members   []Member       `json:"members,omitempty"` // none while it starts
 	brokerfacts.Facts
-	// A broker that starts, or is older, does not tell the rest.
+	// A broker that starts does not tell the rest.
 	Started kafka.Timestamp `json:"started_ms,omitempty"`
 	Network *NetworkStatus  `json:"network,omitempty"`
 }
@@ -97,7 +97,7 @@ type Member struct {
 	Fenced  bool           `json:"fenced"`
 	Level   int            `json:"newest_feature_level"`
 	Rack    string         `json:"rack,omitempty"`
-	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving; empty from an older broker
+	Stage   string         `json:"stage,omitempty"` // staying, draining or leaving
 	Demoted bool           `json:"demoted,omitempty"`
 	Hangs   bool           `json:"disk_hangs,omitempty"` // it is fenced, and has said so a moment ago
 	// Retains is true if the metadata says that the leaving broker has the files of removed replicas.

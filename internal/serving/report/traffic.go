@@ -9,8 +9,7 @@ const (
 )
 
 // Traffic is the response of GET /v1/traffic: one broker's cumulative counters. Callers compute rates from two
-// responses. On an older broker, the record counters decrease when a partition is moved away, and Up and Past are
-// missing.
+// responses.
 type Traffic struct {
 	Started   int64 `json:"started_ms"` // The broker's start time, at which the counters were 0.
 	Up        int64 `json:"up_ms"`      // The uptime, measured with the monotonic clock.
