@@ -217,11 +217,6 @@ func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 	return g
 }
 
-// IsShareGroupKey reports whether a per-group setting applies only to share groups.
-func IsShareGroupKey(name string) bool {
-	return strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.")
-}
-
 // IsBackoffKey reports whether a per-group setting configures the redelivery backoff of a share group.
 func IsBackoffKey(name string) bool { return name == ShareBackoffKey || name == ShareBackoffMaxKey }
 
