@@ -25,8 +25,6 @@ import (
 //	no-producer-table   forget every producer at start
 //	commit-early        answer an offset commit before it is written
 //	commit-before-high-watermark  answer an offset commit that the leader alone has
-//	clean-moves-nothing drop old records of consumer groups without a copy
-//	clean-raises-early  drop them before the copies are committed
 //	added-ignored       tell a group "no offset" in an added partition
 //	queue-begins-unconfirmed  begin a queue, and give jobs up, by settings that may be stale
 //	any-crash-counts    let a job's last attempt count although its worker has held others
@@ -103,7 +101,6 @@ func (p planted) cleaner() compactionsvc.Faults {
 func (p planted) coord() groupsvc.Faults {
 	return groupsvc.Faults{Faults: coordruntime.Faults{CommitEarly: p.has("commit-early"),
 		CommitAtLeader: p.has("commit-before-high-watermark")},
-		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early"),
 		IgnoresAdded: p.has("added-ignored")}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/storage/logfile"
 	"holdfast/tests/harness/sizetest"
 )
@@ -38,11 +37,11 @@ func (c *committer) commit(ctx context.Context, group string, at int64) error {
 // TestNode_TheInternalTopicIsCleanedAndLosesNothing: old segments go, what they
 // alone said stays, through power cuts at any moment.
 func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
-	cleaned := map[meta.FeatureLevel]bool{}
+	cleaned := false
 	for seed := range sizetest.Pick[uint64](2, 4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300")
-			r.cleanBy(seed)
+			r.compactSoon()
 			r.slowDisk(seed)
 			dice := rand.New(rand.NewPCG(seed, 3))
 			r.mustStart()
@@ -62,33 +61,28 @@ func TestNode_TheInternalTopicIsCleanedAndLosesNothing(t *testing.T) {
 				k.check(r, seed, round)
 			}
 			<-time.After(10 * time.Second)
-			r.noteCleaned(cleaned)
+			cleaned = r.hasCompacted() || cleaned
 			k.check(r, seed, 99)
 			_ = r.stop()
 		})
 	}
-	if len(cleaned) != 2 {
-		t.Errorf("cleaned at the feature levels %v only", cleaned)
+	if !cleaned {
+		t.Error("the internal topic was never compacted")
 	}
 }
 
-// cleanBy has the internal topic cleaned by the coordinator, as below meta.LevelCompaction, or for
-// an odd seed by the cleaner.
-func (r *rig) cleanBy(seed uint64) {
-	r.level = meta.LevelCompaction - 1 + meta.FeatureLevel(seed%2)
+// compactSoon makes the cleaner compact the internal topic without delay.
+func (r *rig) compactSoon() {
 	r.flags = append(r.flags, setting("log.cleaner.backoff.ms", "100"), setting("log.cleaner.delete.retention.ms", "100"))
 }
 
-// noteCleaned notes the feature level if the internal topic was cleaned, in the way of that level only.
-func (r *rig) noteCleaned(levels map[meta.FeatureLevel]bool) {
+// hasCompacted reports whether the internal topic has been compacted.
+func (r *rig) hasCompacted() bool {
 	id, err := logfile.ReadIdentity(r.ground.Disk, dataDir+"/__consumer_offsets-0")
-	moved, compacts := r.startOf("__consumer_offsets") > 0, r.level >= meta.LevelCompaction
-	if err != nil || moved && compacts || id.Compacted && !compacts {
-		r.t.Errorf("level %d: rewritten by the coordinator: %t; compacted: %t; %v", r.level, moved, id.Compacted, err)
+	if err != nil {
+		r.t.Error(err)
 	}
-	if moved || id.Compacted {
-		levels[r.level] = true
-	}
+	return id.Compacted
 }
 
 // grow commits for one group that will be silent from now on and again and again

@@ -12,11 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/tests/harness/sizetest"
 )
 
 // jumping is the real clock with a wall that can be set. It knows no other times
@@ -99,93 +97,6 @@ func TestNode_GroupsOutliveAClockThatIsSetForward(t *testing.T) {
 				t.Fatalf("heartbeat: %d", got.ErrorCode)
 			}
 		}
-	})
-}
-
-// TestNode_TheInternalTopicIsCleanedWhateverItsSettings: limits on what clients
-// may write do not keep the cleaner from its work.
-func TestNode_TheInternalTopicIsCleanedWhateverItsSettings(t *testing.T) {
-	for name, settings := range map[string][]string{
-		"small batches":  {"message.max.bytes", "100000"},
-		"no old records": {"log.message.timestamp.before.max.ms", "60000"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
-				pass := sizetest.Pick(70*time.Second, 5*time.Minute) // longer than records may be old
-				r := newRig(t, 1, append(settings, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1",
-					"log.retention.check.interval.ms", fmt.Sprint(pass.Milliseconds()))...)
-				r.level = meta.LevelCompaction - 1 // the coordinator cleans
-				r.mustStart()
-				defer func() { _ = r.stop() }()
-				c := r.client()
-				defer c.Close()
-				r.createTopic(c, "t", 1)
-				k := &committer{admin: kadm.NewClient(c), acked: map[string]int64{}}
-				for i := range 100 {
-					if err := k.commit(context.Background(), fmt.Sprint("still-", i), 1); err != nil {
-						t.Fatal(err)
-					}
-				}
-				for i := range 1000 {
-					if err := k.commit(context.Background(), "busy", int64(i)); err != nil {
-						t.Fatal(err)
-					}
-				}
-				<-time.After(8 * pass)
-				start, end := r.marks(c, "__consumer_offsets")
-				if start == 0 || end > 1500 {
-					t.Errorf("after many passes the internal topic has the offsets [%d, %d)", start, end)
-				}
-				k.check(r, 1, 1)
-			})
-		})
-	}
-}
-
-// TestNode_LargeGroupsAreMoved: what the cleaner appends at a time fits, also
-// where the records are nearly as large as the topic takes.
-func TestNode_LargeGroupsAreMoved(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1, "offsets.topic.segment.bytes", "1100000", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "300000")
-		r.level = meta.LevelCompaction - 1 // the coordinator cleans
-		r.mustStart()
-		defer func() { _ = r.stop() }()
-		c := r.client()
-		defer c.Close()
-		r.createTopic(c, "t", 1)
-		k := &committer{admin: kadm.NewClient(c), acked: map[string]int64{}}
-		commit := func(group string, n int) {
-			for i := range n {
-				if err := k.commit(context.Background(), group, int64(i)+1); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		for i := range 30 {
-			commit(fmt.Sprint("still-", i), 1)
-		}
-		large := joinNow(t, c, "large")
-		sync := kmsg.NewPtrSyncGroupRequest()
-		sync.Group, sync.MemberID, sync.Generation = "large", large.MemberID, large.Generation
-		a := kmsg.NewSyncGroupRequestGroupAssignment()
-		a.MemberID, a.MemberAssignment = large.MemberID, make([]byte, 1_000_000)
-		sync.GroupAssignment = append(sync.GroupAssignment, a)
-		if got := request[*kmsg.SyncGroupResponse](t, c, sync); got.ErrorCode != 0 {
-			t.Fatalf("sync: %d", got.ErrorCode)
-		}
-		for range 60 { // the members' pace: it lives on
-			commit("busy", 20)
-			beat := kmsg.NewPtrHeartbeatRequest()
-			beat.Group, beat.MemberID, beat.Generation = "large", large.MemberID, large.Generation
-			if got := request[*kmsg.HeartbeatResponse](t, c, beat); got.ErrorCode != 0 {
-				t.Fatalf("heartbeat: %d", got.ErrorCode)
-			}
-			<-time.After(8 * time.Second)
-		}
-		if start, end := r.marks(c, "__consumer_offsets"); start == 0 || end > 1500 {
-			t.Errorf("after some passes the internal topic has the offsets [%d, %d)", start, end)
-		}
-		k.check(r, 1, 1)
 	})
 }
 
@@ -300,39 +211,6 @@ func TestNode_GroupsComeBackBySchedule(t *testing.T) {
 		<-time.After(4 * time.Second)
 		if code := l.commit(commitAt(8, "g", "t", 3)); code != kafka.ErrNone {
 			t.Errorf("commit a moment later: %v", code)
-		}
-	})
-}
-
-// TestNode_TheCleanerReadsOnlyWhatIsNew: where nothing was written since the last
-// look, the next one costs nothing.
-func TestNode_TheCleanerReadsOnlyWhatIsNew(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "1000")
-		var reads atomic.Int64
-		r.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, n int) time.Duration {
-			if op == vfs.OpRead && strings.Contains(name, "__consumer_offsets-0/") {
-				reads.Add(1)
-			}
-			return 0
-		})
-		r.level = meta.LevelCompaction - 1 // the coordinator cleans
-		r.mustStart()
-		defer func() { _ = r.stop() }()
-		c := r.client()
-		defer c.Close()
-		r.createTopic(c, "t", 1)
-		k := &committer{admin: kadm.NewClient(c), acked: map[string]int64{}}
-		for i := range 600 { // all live: nothing to clean
-			if err := k.commit(context.Background(), fmt.Sprint("still-", i), 1); err != nil {
-				t.Fatal(err)
-			}
-		}
-		<-time.After(3 * time.Second)
-		reads.Store(0)
-		<-time.After(100 * time.Second)
-		if n := reads.Load(); n > 10 {
-			t.Errorf("100 looks at a log that did not change cost %d reads", n)
 		}
 	})
 }

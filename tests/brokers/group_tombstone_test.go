@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/sizetest"
@@ -40,15 +39,15 @@ func churn(r *rig, k *committer, worker int, dice *rand.Rand) {
 }
 
 // TestNode_DeletedGroupsStayDeleted: groups are deleted and made again while the
-// cleaner, on a disk that takes its time, moves what is left of others, and the
+// cleaner, on a disk that takes its time, compacts what is left of others, and the
 // power goes. None that was deleted comes back, and none that commits is lost or
 // goes backwards.
 func TestNode_DeletedGroupsStayDeleted(t *testing.T) {
-	cleaned := map[meta.FeatureLevel]bool{}
+	cleaned := false
 	for seed := range sizetest.Pick[uint64](2, 4) {
 		bubble(t, func(t *testing.T) {
 			r := newRig(t, 200+seed, "offsets.topic.segment.bytes", "1048576", "offsets.topic.num.partitions", "1", "log.retention.check.interval.ms", "100")
-			r.cleanBy(seed)
+			r.compactSoon()
 			r.ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 				if op == vfs.OpWrite && name == dataDir+"/holdfast.journal" {
 					return 15 * time.Millisecond
@@ -89,11 +88,11 @@ func TestNode_DeletedGroupsStayDeleted(t *testing.T) {
 					}
 				}
 			}
-			r.noteCleaned(cleaned)
+			cleaned = r.hasCompacted() || cleaned
 			_ = r.stop()
 		})
 	}
-	if len(cleaned) != 2 {
-		t.Errorf("cleaned at the feature levels %v only", cleaned)
+	if !cleaned {
+		t.Error("the internal topic was never compacted")
 	}
 }

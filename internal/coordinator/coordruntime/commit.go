@@ -23,7 +23,7 @@ func (w *deferred[A]) reply(t *Ticket, value any) {
 
 // batch is one uncommitted append, together with the replies and actions that wait for its commit.
 type batch[A any] struct {
-	seq     effect.Seq // sequence number of the batch's effects; 0 for records from AppendCopies
+	seq     effect.Seq // sequence number of the batch's effects
 	receipt partition.Receipt
 	deferred[A]
 }
@@ -68,48 +68,19 @@ func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Verifica
 	for _, r := range e.Records {
 		s.mu.builder.Append(now, r.Key, r.Value)
 	}
-	return s.appendBuiltLocked(e.Seq, claim, e.Reserve)
-}
-
-// AppendCopies appends copies of records that are already in the log, without passing them to the state machine.
-// `pick` chooses the records under the shard's lock. AppendCopies returns the number of records appended. If the
-// append is rejected, nothing is written and the shard stays active.
-func (s *Shard[M, A]) AppendCopies(pick func(m M) ([]record.Record, error)) (int, error) {
-	s.mu.Lock()
-	defer s.unlock()
-	if s.mu.state != active {
-		return 0, kafka.ErrNotCoordinator
-	}
-	records, err := pick(s.mu.machine)
-	if err != nil || len(records) == 0 {
-		return 0, err
-	}
-	s.mu.builder.Reset(record.Options{})
-	for _, r := range records {
-		s.mu.builder.Append(r.Timestamp, r.Key, r.Value)
-	}
-	if code := s.appendBuiltLocked(0, nil, false); code != kafka.ErrNone {
-		return 0, code
-	}
-	return len(records), nil
-}
-
-// appendBuiltLocked appends the batch in the shard's builder. `seq` is the sequence number of the effects that the batch
-// belongs to.
-func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, claim *producer.Verification, usesReserve bool) kafka.ErrorCode {
 	bytes, err := s.mu.builder.Build(nil)
 	if err != nil {
 		s.h.o.Log.Error("cannot encode records of "+s.h.o.Noun, "partition", s.Index(), "error", err)
 		return kafka.ErrUnknownServerError
 	}
 	result := s.part.Append(partition.AppendRequest{Records: bytes, Claim: claim, Asked: -1, Wait: partition.WaitISR, Waiter: s.waiter(),
-		Internal: &producer.Internal{Epoch: s.epoch, UsesReserve: usesReserve}})
+		Internal: &producer.Internal{Epoch: s.epoch, UsesReserve: e.Reserve}})
 	if result.Code != kafka.ErrNone {
 		s.h.o.Log.Warn(s.h.o.Noun+" cannot be written", "partition", s.Index(), "records", s.mu.builder.Count(),
 			"bytes", len(bytes), "code", result.Code.Error(), "why", result.Message)
 		return result.Code
 	}
-	s.appendedLocked(seq, result.Receipt)
+	s.appendedLocked(e.Seq, result.Receipt)
 	return kafka.ErrNone
 }
 

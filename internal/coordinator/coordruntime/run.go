@@ -79,7 +79,7 @@ func (h *Host[M, A]) startLoads(ctx context.Context, made []*Shard[M, A]) {
 func (s *Shard[M, A]) runLoad(ctx context.Context) {
 	// The error can be ignored: a cancelled ctx is detected below, and the first loadStep detects the end of the
 	// leader epoch.
-	_ = s.AwaitCommitted(ctx, s.load.end)
+	_ = s.awaitCommitted(ctx, s.load.end)
 	select {
 	case s.h.loads <- struct{}{}:
 	case <-ctx.Done():
@@ -91,9 +91,9 @@ func (s *Shard[M, A]) runLoad(ctx context.Context) {
 	}
 }
 
-// AwaitCommitted blocks until the high watermark has reached the offset `end`. It returns an error if ctx is done
+// awaitCommitted blocks until the high watermark has reached the offset `end`. It returns an error if ctx is done
 // or the shard's leader epoch ends first.
-func (s *Shard[M, A]) AwaitCommitted(ctx context.Context, end kafka.Offset) error {
+func (s *Shard[M, A]) awaitCommitted(ctx context.Context, end kafka.Offset) error {
 	for end > 0 {
 		moved := make(chan struct{})
 		w := purgatory.New(1, func() { close(moved) })

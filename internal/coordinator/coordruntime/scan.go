@@ -1,7 +1,6 @@
 package coordruntime
 
 import (
-	"context"
 	"fmt"
 
 	"holdfast/internal/coordinator/effect"
@@ -10,23 +9,13 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// pieceBytes is how many bytes of the log are read at a time during a scan or a load.
+// pieceBytes is how many bytes of the log are read at a time during a load.
 const pieceBytes = 1 << 20
 
-// Scan calls fn, in log order, with every record, transaction marker and gap in the offset range [from, to). fn may
-// retain its argument.
-func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (err error) {
-	for from < to && err == nil {
-		if err = ctx.Err(); err == nil {
-			from, err = scanPiece(p, from, to, fn)
-		}
-	}
-	return err
-}
-
-// scanPiece works like Scan, but reads only about pieceBytes, and returns the offset at which to continue. A read
-// error is reported to the partition, so that corruption is repaired from another replica. Nothing else might find
-// the corruption, because no client reads this log and the scrub skips the active segment.
+// scanPiece calls fn, in log order, with the records, transaction markers and gaps in about pieceBytes of the offset
+// range [from, to), and returns the offset at which to continue. fn may retain its argument. A read error is reported
+// to the partition, so that corruption is repaired from another replica. Nothing else might find the corruption,
+// because no client reads this log and the scrub skips the active segment.
 func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (kafka.Offset, error) {
 	batches, end, err := readBatches(p, from, to)
 	if err != nil {

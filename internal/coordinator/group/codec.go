@@ -23,11 +23,11 @@ const (
 	// it, which has no place for the id of the topic: such an offset could be taken for one
 	// of a topic of the same name, made before or later. Who does not know the tag skips it.
 	tagExpires = 10_000
-	// These are ours as well, from meta.LevelReach on: the fields of committed with the same names.
+	// These are ours as well: the fields of committed with the same names.
 	tagLogEpoch   = 10_001
 	tagReusedFrom = 10_002
 	tagLeftAt     = 10_003
-	// tagFirstCount is written only for topics with added partitions, and therefore from meta.LevelGuards on.
+	// tagFirstCount is written only for topics with added partitions.
 	tagFirstCount = 10_004
 	leastMember   = 18 // bytes of a member, version 0
 	leastCompact  = 15 // the same, flexible

@@ -27,8 +27,7 @@ func (o *operation) isDue(g *group, tp kafka.TopicPartition, c committed) bool {
 
 // beginExpiry starts deleting an expired offset by emitting an action that asks the partition's leader for the
 // unread records. It does nothing while the partition has no leader or the offset still needs a truncation check.
-// The offset is deleted at once if it is negative, if the partition is unknown, or if leaders are not asked at this
-// feature level.
+// The offset is deleted at once if it is negative, if the partition is unknown, or if Settings.Logs gives no view.
 func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) {
 	log, known := o.logOf(kafka.TopicIDPartition{TopicID: c.topicID, Partition: tp.Partition})
 	if !known || c.offset < 0 {

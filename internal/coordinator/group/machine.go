@@ -24,9 +24,9 @@ type Settings struct {
 	NewMemberTimeout time.Duration // how long a new member may wait in JoinGroup; 0 means Kafka's 5 min
 	GenerationFloor  int32         // new generations are above it, see kafka.LeaderEpoch.FoundingFloor
 	FirstConnection  uint64        // the TxnCommitRequest.Connection that the broker gives next; 0: not known
-	// Catalog gives the metadata as it is now, or nil while deletions are final. It may be nil itself.
+	// Catalog gives the metadata as it is now. It may be nil, and deletions are then final.
 	Catalog func() Catalog
-	// Logs gives the same for the logs of partitions, or nil while an older broker may have to read what is written. Without
+	// Logs gives the same for the logs of partitions, or nil if nobody asks the leaders. Without
 	// it no offset is checked against its log, and none expires while its group has members. It may be nil itself.
 	Logs func() Logs
 

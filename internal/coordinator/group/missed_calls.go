@@ -161,17 +161,6 @@ func (o *operation) addUnread(r UnreadRange) {
 	}
 }
 
-// NoteUnread records the gap for a committed offset that was deleted without waiting for the leader, as happens
-// when Settings.Logs gives no view. Tick later writes the gap, together with other gaps.
-func (m *Machine) NoteUnread(now kafka.Timestamp, r UnreadRange) Effects {
-	o := m.begin(now)
-	o.addUnread(r)
-	if g := m.groups[r.Group]; g != nil { // the group may have committed again while the leader was being asked
-		m.missed.applyCommit(r.Group, r.ID.Partition, g.lowestOffset(r.ID.TopicID, r.ID.Partition))
-	}
-	return o.finish()
-}
-
 // AcceptMissed deletes a group's gaps in the topics listed in `seen`. A topic's gaps are kept if their total
 // differs from the total that the operator has seen. The reply is a kafka.ErrorCode.
 func (m *Machine) AcceptMissed(now kafka.Timestamp, call CallID, group string, seen []wire.DeleteGroupsRequestAccepted) Effects {

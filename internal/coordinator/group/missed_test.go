@@ -86,7 +86,12 @@ func (r *missedRig) shown() string {
 
 func TestMissed_Traces(t *testing.T) {
 	rest := UnreadRange{Group: "g", ID: kafka.TopicIDPartition{TopicID: missedTopic}, From: 10, To: 50}
-	expire := func(r *missedRig) { r.advance(8 * 24 * time.Hour); r.take(r.m.NoteUnread(r.now, rest)) }
+	expire := func(r *missedRig) {
+		r.advance(8 * 24 * time.Hour)
+		o := r.m.begin(r.now)
+		o.addUnread(rest)
+		r.take(o.finish())
+	}
 	for name, c := range map[string]struct {
 		do   func(*missedRig)
 		want string

@@ -9,14 +9,11 @@ import (
 
 const (
 	// expiredMax limits the queue of expired offsets. An offset that does not fit is retried by the next expiry
-	// sweep or, if it is already deleted, gets no gap.
+	// sweep.
 	expiredMax = 100_000
 	// lookupsPerRound limits how many expired offsets are sent to the leaders in one round, because each lookup may
 	// read from the leader's disk.
 	lookupsPerRound = 256
-	// maxLookupTries is how many times a leader is asked about one expired offset. Together, the attempts last
-	// longer than a leader election.
-	maxLookupTries = 60
 )
 
 // expiredOffset is a committed offset whose retention has ended, and for which the leader must be asked about
@@ -25,10 +22,6 @@ type expiredOffset struct {
 	group  string
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
-	// isDue is true if the offset is kept until the leader has replied. A failed lookup is then repeated by the
-	// next expiry sweep.
-	isDue bool
-	tries int
 }
 
 // expiryQueue is a bounded queue of expired offsets. The zero value is an empty queue.
@@ -40,8 +33,7 @@ type expiryQueue struct {
 func (q *expiryQueue) add(x expiredOffset) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.list) < expiredMax && x.tries < maxLookupTries {
-		x.tries++
+	if len(q.list) < expiredMax {
 		q.list = append(q.list, x)
 	}
 }

@@ -3,8 +3,8 @@
 // ask leaders which records follow a committed offset that expires. Each broker runs one Notifier for both
 // directions. Package group decides what counts as a gap.
 //
-// Removals are queued only in memory, so no gap is recorded if a leader crashes right after a deletion. From the
-// feature level meta.LevelReach on, an expired offset is kept until the leader has replied.
+// Removals are queued only in memory, so no gap is recorded if a leader crashes right after a deletion. An
+// expired offset is kept until the leader has replied.
 //
 //	outbox.go   which coordinator has not yet confirmed which removal
 //	expired.go  the queue of expired offsets that wait for a leader's reply

@@ -59,10 +59,7 @@ func New(o Options) *Notifier {
 }
 
 // Listens implements partition.Listener.
-func (c *Notifier) Listens() bool {
-	image := c.Image()
-	return image.FeatureLevel() >= meta.LevelUnread && image.TopicByName(kafka.OffsetsTopic) != nil
-}
+func (c *Notifier) Listens() bool { return c.Image().TopicByName(kafka.OffsetsTopic) != nil }
 
 // Removed implements partition.Listener.
 func (c *Notifier) Removed(r partition.Removal) {
@@ -82,11 +79,9 @@ func (c *Notifier) Removed(r partition.Removal) {
 // asked which records the groups had not read.
 func (c *Notifier) OffsetsGone(list []group.Removed) {
 	for _, x := range list {
-		isDue := x.Of.Cause == group.Due
-		lacksGap := x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() && c.Image().FeatureLevel() < meta.LevelReach
-		if isDue || lacksGap {
+		if x.Of.Cause == group.Due {
 			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
-			c.expiries.add(expiredOffset{group: x.Of.Group, id: id, offset: x.Offset, isDue: isDue})
+			c.expiries.add(expiredOffset{group: x.Of.Group, id: id, offset: x.Offset})
 			clock.Signal(c.expired)
 		}
 	}
@@ -166,8 +161,8 @@ func (c *Notifier) findUnread(ctx context.Context) {
 }
 
 // findUnreadAt asks one leader about the expired offsets in `list`, and passes the replies to the group
-// coordinator. It reports whether the leader replied for all offsets. An unanswered offset is queued again, unless
-// isDue is set and the next expiry sweep will repeat it.
+// coordinator. It reports whether the leader replied for all offsets. The next expiry sweep repeats an unanswered
+// offset.
 func (c *Notifier) findUnreadAt(ctx context.Context, leader kafka.BrokerID, list []expiredOffset) bool {
 	q := &wire.FindRestsRequest{}
 	for _, x := range list {
@@ -180,19 +175,11 @@ func (c *Notifier) findUnreadAt(ctx context.Context, leader kafka.BrokerID, list
 	for i, x := range list {
 		if !answered || len(response.Rests) != len(list) || response.Rests[i].To < 0 {
 			all = false
-			if !x.isDue {
-				c.expiries.add(x)
-			}
 			continue
 		}
 		found := response.Rests[i]
-		rest := group.UnreadRange{Group: x.group, ID: x.id, ExpiredOffset: x.offset, From: kafka.Offset(found.From),
-			To: kafka.Offset(found.To)}
-		if x.isDue {
-			due = append(due, rest)
-		} else {
-			c.Groups.NoteUnread(rest)
-		}
+		due = append(due, group.UnreadRange{Group: x.group, ID: x.id, ExpiredOffset: x.offset, From: kafka.Offset(found.From),
+			To: kafka.Offset(found.To)})
 	}
 	c.Groups.EndExpiry(due)
 	return all

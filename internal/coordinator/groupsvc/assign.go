@@ -64,9 +64,6 @@ func (a *assigner) add(s *shard, jobs []*groupconsumer.Job) {
 // changed records the parts of a metadata delta that affect target assignments: topics, partition counts, ACLs and
 // broker settings. Changes of leaders and replicas are ignored.
 func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
-	if image.FeatureLevel() < meta.LevelTransactions {
-		return
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, id := range delta.TopicIDs() {
@@ -81,8 +78,7 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 			a.mu.topics[after.Name] = struct{}{}
 		}
 	}
-	a.mu.permissionsChanged = a.mu.permissionsChanged || delta.Security() || delta.ConfigsOfBrokers() ||
-		delta.From().FeatureLevel() != image.FeatureLevel() // Some ACLs apply only from a certain level on.
+	a.mu.permissionsChanged = a.mu.permissionsChanged || delta.Security() || delta.ConfigsOfBrokers()
 	if a.mu.permissionsChanged || len(a.mu.topics) > 0 {
 		a.poke()
 	}

@@ -8,7 +8,6 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -88,13 +87,11 @@ func TestDeleted_OffsetsWithoutAnIDGoAtOnce(t *testing.T) {
 		q.Topics[0].TopicID = kafka.TopicID{}
 		older.Loaded(1)
 		stored := older.Commit(1, 1, group.CommitRequest{OffsetCommitRequest: q}).Records[0]
-		_, err := d.shardOf("g").AppendCopies(func(*groups) ([]record.Record, error) {
-			return []record.Record{{Timestamp: d.b.Wall(), Key: stored.Key, Value: stored.Value}}, nil
-		})
+		d.appendStored(t, stored)
 		d.b.Commit(0)
 		d.failOver()
-		if got := d.stable(); err != nil || got != "7" {
-			t.Fatalf("the offset is %s: %v", got, err)
+		if got := d.stable(); got != "7" {
+			t.Fatalf("the offset is %s", got)
 		}
 		d.change(hidingT())
 		if got := d.stable(); got != "-1" {

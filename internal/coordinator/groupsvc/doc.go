@@ -9,8 +9,8 @@
 // # Invariants
 //
 //  1. Those of package coordruntime: an offset commit is as durable as any acknowledged record.
-//  2. The cleaner takes a record away when a newer one of its key, perhaps a copy
-//     of it, is committed. It never copies or removes a record of a transaction.
+//  2. The state is what the last record of every key says, so the topic is compacted like any other. A stored log
+//     may hold a record twice, and may start above offset 0.
 //  3. Offsets of a topic are dropped when the metadata here does not know it and is
 //     not older than what was loaded: a broker that has just become the leader may be
 //     behind. Every commit names its topic's id, so that a topic of the same name
@@ -22,8 +22,6 @@
 //   - All groups of a broker hold at most 128 MiB of members and 1 GiB of offsets.
 //     A commit that would add more is answered with INVALID_COMMIT_OFFSET_SIZE, a join
 //     with GROUP_MAX_SIZE_REACHED.
-//   - __consumer_offsets is not compacted in place: what is still valid is appended
-//     again, and the log start moves up.
 //
 // # File map
 //
@@ -39,7 +37,6 @@
 //	shares.go   the requests of share groups, and of the leaders of their partitions
 //	assign.go   target assignments, computed outside the shard's lock
 //	metadata.go  topics, racks and rights, as assignments and offsets need them
-//	clean.go    what keeps the internal topic small
 //	removed.go  the trace that removed offsets leave
 //	expire.go   offsets expire, by settings that the controller has confirmed
 //	weight.go   the bound of what all groups hold

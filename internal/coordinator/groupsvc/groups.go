@@ -21,14 +21,8 @@ type groups struct {
 	// confirmed is the controller-confirmed time against which offsets expire; see expire. It is 0 before the first
 	// confirmation, and again after expiry was paused by an unlimited retention.
 	confirmed kafka.Timestamp
-	// touched holds the record keys that were written since the current cleaning of the log began. It is nil while
-	// no cleaning runs.
-	touched map[string]struct{}
-	// cleanCheckedEnd is the end offset of the closed segments at the last time that the cleaner found too little
-	// to reclaim.
-	cleanCheckedEnd kafka.Offset
-	weight          group.Weight // the machine's memory use as last added to the coordinator's totals
-	crowded         int          // number of calls rejected at the memory limit, as last logged
+	weight    group.Weight // the machine's memory use as last added to the coordinator's totals
+	crowded   int          // number of calls rejected at the memory limit, as last logged
 	// checkedFingerprint is the truncation fingerprint for which no committed offset of this shard needed a check.
 	// See AllTruncationChecks.
 	checkedFingerprint uint64
@@ -73,12 +67,7 @@ func (m *groups) At(moment effect.Moment) {
 	m.limit()
 }
 
-func (m *groups) used(e group.Effects) {
-	if m.touched != nil {
-		for _, r := range e.Records {
-			m.touched[string(r.Key)] = struct{}{}
-		}
-	}
+func (m *groups) used(group.Effects) {
 	m.count(m.Weight())
 	m.warn()
 	m.c.events.add(m.c.o.Log, m.History().TakeActivity())

@@ -91,14 +91,8 @@ type catalog struct {
 	of    *Coordinator
 }
 
-// catalog returns the current topic catalog, or nil below the feature level that allows undeleting topics. Below
-// that level, an older broker may have to read the records that the groups write.
-func (c *Coordinator) catalog() group.Catalog {
-	if image := c.o.Image(); image.FeatureLevel() >= meta.LevelUndelete {
-		return catalog{image, c}
-	}
-	return nil
-}
+// catalog returns the current topic catalog.
+func (c *Coordinator) catalog() group.Catalog { return catalog{c.o.Image(), c} }
 
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.TopicState {

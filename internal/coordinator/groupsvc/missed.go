@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
@@ -13,33 +12,17 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// KeepsMissed reports whether the feature level allows storing gaps, the offset ranges that groups have missed.
-// Below that level, an older broker may have to load the log.
-func (c *Coordinator) KeepsMissed() bool { return c.o.Image().FeatureLevel() >= meta.LevelUnread }
-
 // NoteRemovals handles a TellRemovals request, in which a partition leader reports deleted offset ranges. It
 // returns one ticket for each entry of q.Coordinators. Each ticket's value is a kafka.ErrorCode.
 func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequest) []*Ticket {
 	removals, tickets := group.NewRemovals(q.Removals), make([]*Ticket, len(q.Coordinators))
 	for i, to := range q.Coordinators {
-		if !c.KeepsMissed() { // this broker's metadata is older than the sender's
-			tickets[i] = Refused(w, kafka.ErrCoordinatorLoadInProgress)
-			continue
-		}
 		tickets[i] = c.host.Shard(kafka.PartitionIndex(to.Partition)).CallWrite(w,
 			func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 				return m.NoteRemovals(now, id, removals, int(to.Heard))
 			})
 	}
 	return tickets
-}
-
-// NoteUnread records as missed the unread records after a committed offset that has already expired. It does
-// nothing if this broker does not coordinate the group any more.
-func (c *Coordinator) NoteUnread(r group.UnreadRange) {
-	if c.KeepsMissed() {
-		c.shardOf(r.Group).Command(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteUnread(now, r) })
-	}
 }
 
 // EndExpiry deletes the committed offsets whose retention has ended, and records the unread records after each

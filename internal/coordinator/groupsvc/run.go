@@ -9,7 +9,6 @@ func (c *Coordinator) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.stop = cancel
 	c.host.Start()
-	c.group.Go(func() { c.runClean(ctx) })
 	c.group.Go(func() { c.runExpire(ctx) })
 	c.group.Go(func() { c.runAssign(ctx) })
 }
@@ -32,22 +31,6 @@ func (c *Coordinator) runAssign(ctx context.Context) {
 func (c *Coordinator) runExpire(ctx context.Context) {
 	for c.sleep(ctx, c.o.Broker.Settings().OffsetsRetentionCheck) == nil {
 		c.expire(ctx)
-	}
-}
-
-// runClean cleans one partition after the other, again and again.
-func (c *Coordinator) runClean(ctx context.Context) {
-	every := c.o.Broker.Settings().RetentionCheckInterval
-	for c.sleep(ctx, every) == nil {
-		for _, s := range c.host.Shards() {
-			if c.compacts() { // then the internal topic is compacted like any other
-				break
-			}
-			pass := cleaning{s: s, part: s.Partition(), log: c.o.Log, faults: c.o.Faults, compacts: c.compacts}
-			if err := pass.clean(ctx); err != nil && ctx.Err() == nil {
-				c.o.Log.Warn("consumer groups are not cleaned", "partition", s.Index(), "error", err)
-			}
-		}
 	}
 }
 

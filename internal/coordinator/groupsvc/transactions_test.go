@@ -1,7 +1,6 @@
 package groupsvc
 
 import (
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -194,29 +193,4 @@ func TestTransactions_MutantsAreRefuted(t *testing.T) {
 			}
 		})
 	}
-}
-
-// The feature level rises to allow transactions while the coordinator's own cleaning pass runs. The pass must stop
-// when it meets a transactional offset.
-func TestClean_MeetsNoTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(t)
-		d.outcome(d.Commit(nobody(), 9, offsetAt(5)))
-		s := d.shardOf("g")
-		pass := cleaning{s: s, part: s.Partition(), log: d.o.Log, compacts: d.compacts}
-		if !pass.begin(1) {
-			t.Fatal("no pass is due")
-		}
-		keys, err := pass.newestOf(t.Context(), 0, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d.outcome(d.verified(1)(10))
-		if _, err := pass.move(t.Context(), 0, 1, keys); !errors.Is(err, errCompacted) {
-			t.Errorf("the pass goes on without the offset that a pending one may replace: %v", err)
-		}
-		if _, err := pass.newestOf(t.Context(), 0, 2); !errors.Is(err, errCompacted) {
-			t.Errorf("a pending offset counts as the newest of its key: %v", err)
-		}
-	})
 }

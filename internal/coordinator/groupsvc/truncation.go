@@ -39,7 +39,6 @@ type truncationCache struct {
 }
 
 // logs returns the current view of the partition logs, or nil if committed offsets are not checked for truncation.
-// The check needs the feature level meta.LevelReach, because older leaders cannot answer the request.
 func (c *Coordinator) logs() group.Logs {
 	if l := c.currentLogs(); l != nil {
 		return l
@@ -49,7 +48,7 @@ func (c *Coordinator) logs() group.Logs {
 
 func (c *Coordinator) currentLogs() *logsView {
 	image, settings := c.o.Image(), c.settings()
-	if image.FeatureLevel() < meta.LevelReach || !c.o.AsksLeaders {
+	if !c.o.AsksLeaders {
 		return nil
 	}
 	if l := c.cuts.logs.Load(); l != nil && l.image == image && l.settings == settings {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/groupsvc"
@@ -123,10 +122,6 @@ func await(ctx context.Context, s *shard, ask coordruntime.CallFunc[*machine, sc
 // createTopic asks the controller to create __schemas. It returns an error even on success, because the request has
 // to be retried at the new topic's leader.
 func (r *Registrar) createTopic(ctx context.Context) error {
-	if level := r.o.Image().FeatureLevel(); level < meta.LevelSchemas {
-		return schema.Errorf(schema.NotPermitted, "the registry takes no schemas until the upgrade is finalised: "+
-			"run `holdfast cluster upgrade`")
-	}
 	reply, err := r.o.Submit(ctx, controller.CreateSchemasTopic())
 	switch {
 	case err != nil:

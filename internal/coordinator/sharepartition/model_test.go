@@ -145,11 +145,17 @@ func (m *model) commit() { m.committed = len(m.batches) }
 
 func (m *model) moment(l *leader) sharepartition.ClockReading {
 	at := sharepartition.ClockReading{Clock: 1 + int64(l.epoch), Now: m.time + l.ahead}
-	switch m.mutant {
-	case anyClock:
+	if m.mutant == anyClock {
 		at.Clock = 1
-	case noPauses:
-		at.Clock = 0
+	}
+	return at
+}
+
+// storingMoment is the time at which a leader stores its state.
+func (m *model) storingMoment(l *leader) sharepartition.ClockReading {
+	at := m.moment(l)
+	if m.mutant == noPauses {
+		at.Now += 1 << 40 // Every pause has ended by then.
 	}
 	return at
 }
@@ -227,7 +233,7 @@ func (m *model) leave(l *leader) {
 
 func (m *model) send(l *leader) {
 	if l.lease.IsDue() {
-		m.calls = append(m.calls, message{from: l, lease: l.lease, call: l.lease.Call(m.moment(l))})
+		m.calls = append(m.calls, message{from: l, lease: l.lease, call: l.lease.Call(m.storingMoment(l))})
 	}
 }
 
@@ -276,7 +282,7 @@ func (m *model) hear(x message) {
 		m.answers = append(m.answers, x)
 		return
 	}
-	if l.lease != x.lease || !l.lease.IsDue() || l.lease.Call(m.moment(l)).Number != x.call.Number {
+	if l.lease != x.lease || !l.lease.IsDue() || l.lease.Call(m.storingMoment(l)).Number != x.call.Number {
 		return
 	}
 	switch code := kafka.ErrorCode(answer.ErrorCode); {

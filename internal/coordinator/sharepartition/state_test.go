@@ -198,7 +198,8 @@ func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	good := (&Stored{Epoch: -1}).Encode()
 	f.Add(good)
-	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4, 0, 0}, Unfinished: failed(2, Range{5, 9}, Range{10, 11})}).Encode())
+	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4, 0, 0},
+		Unfinished: []Unfinished{{Delivery: Delivery{Range{5, 9}, 2}}, {Delivery: Delivery{Range{10, 11}, 2}}}}).Encode())
 	f.Add((&Stored{Next: 90, Counters: Counters{Redeliveries: 1}, Written: ClockReading{7, 8},
 		Unfinished: []Unfinished{{Delivery{Range{5, 9}, 2}, 1000, true}}}).Encode())
 	f.Add(InitPoint{Wall: 1234567890123, High: 9, Stable: 7}.Encode())
@@ -235,25 +236,25 @@ func TestQueue_CountsLostRecordsOnce(t *testing.T) {
 
 func failed(count int16, ranges ...Range) (list []Unfinished) {
 	for _, r := range ranges {
-		list = append(list, Unfinished{Delivery: Delivery{r, count}})
+		list = append(list, Unfinished{Delivery: Delivery{r, count}, IsSuspect: true})
 	}
 	return list
 }
 
-// Until the upgrade is finalized, state is encoded in version 0, because the previous release must be able to read
-// it.
-func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
+// A state without attempts, backoffs and suspects has version 0, and any other has version 1.
+func TestStored_HasTheLowestVersionThatFits(t *testing.T) {
 	limits := Limits{Deliveries: 5, InFlight: 100}
 	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, ClockReading{})
 	q.StartLocks(1,
 		q.Acquire(1, FetchLimit{Records: 9, Max: 9}, limits, ReadResult{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
 	q.Expire(5, limits, func(Holder, Range) FailureKind { return SilentShared })
-	old, current := q.stored(0, ClockReading{Now: 5}), q.stored(0, ClockReading{Clock: 1, Now: 5})
-	if got := old.Encode(); !bytes.Equal(got, []byte{0, 0, 4, 0, 0, 0, 0, 1, 0, 4, 2}) {
-		t.Errorf("below the level: %v", got)
+	plain := Stored{Next: 4, Unfinished: []Unfinished{{Delivery: Delivery{Range{0, 4}, 2}}}}
+	current := q.stored(0, ClockReading{Clock: 1, Now: 5})
+	if got := plain.Encode(); !bytes.Equal(got, []byte{0, 0, 4, 0, 0, 0, 0, 1, 0, 4, 2}) {
+		t.Errorf("version 0: %v", got)
 	}
 	if got := current.Encode(); !bytes.Equal(got, []byte{1, 0, 4, 0, 0, 0, 0, 4, 4, 0, 0, 1, 0, 4, 2<<2 | 2}) {
-		t.Errorf("at the level: %v", got)
+		t.Errorf("version 1: %v", got)
 	}
 }
 

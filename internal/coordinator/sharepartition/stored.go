@@ -26,8 +26,7 @@ type Unfinished struct {
 // ClockReading is a time on the monotonic clock of one broker process. Retry backoffs never use the wall clock,
 // because a wall clock that runs ahead would end them early.
 type ClockReading struct {
-	// Clock identifies the process. If it is 0, states are written in the older format, for brokers that do not
-	// support retry backoffs.
+	// Clock identifies the process.
 	Clock int64
 	Now   kafka.Timestamp
 }
@@ -51,9 +50,7 @@ func Restore(s Stored, epochEnd kafka.Offset, m ClockReading) *State {
 		since = s.Written.Now
 	}
 	for _, u := range s.Unfinished {
-		// The older format has no suspect flag, so every record that has failed is treated as a suspect.
-		isSuspect := u.IsSuspect || m.Clock == 0 && u.Count > 0
-		r := run{Range{u.First, min(u.End, q.next)}, runStatus{count: u.Count, isSuspect: isSuspect}}
+		r := run{Range{u.First, min(u.End, q.next)}, runStatus{count: u.Count, isSuspect: u.IsSuspect}}
 		if r.Len() <= 0 {
 			continue
 		}
@@ -68,9 +65,6 @@ func Restore(s Stored, epochEnd kafka.Offset, m ClockReading) *State {
 
 func (q *State) stored(epoch kafka.LeaderEpoch, m ClockReading) Stored {
 	s := Stored{Epoch: epoch, Next: q.next, Counters: q.counters, Unfinished: make([]Unfinished, 0, len(q.runs))}
-	if m.Clock == 0 {
-		s.ExpiredLocks, s.Redeliveries = 0, 0
-	}
 	for i := range q.runs {
 		u := q.runs[i].stored(m)
 		if u.Pause > 0 {
@@ -86,9 +80,9 @@ func (q *State) stored(epoch kafka.LeaderEpoch, m ClockReading) Stored {
 }
 
 func (r *run) stored(m ClockReading) Unfinished {
-	u := Unfinished{Delivery: Delivery{r.Range, r.count}, IsSuspect: r.isSuspect && m.Clock != 0}
+	u := Unfinished{Delivery: Delivery{r.Range, r.count}, IsSuspect: r.isSuspect}
 	switch {
-	case r.state == paused && m.Clock != 0:
+	case r.state == paused:
 		u.Pause = max(0, r.until-m.Now)
 	case r.state != paused && r.state != available:
 		u.Count--

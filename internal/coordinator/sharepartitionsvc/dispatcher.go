@@ -107,12 +107,8 @@ func (d *Dispatcher) wakeRunLoop() { clock.Signal(d.kick) }
 // now returns the time on the Dispatcher's monotonic clock, in milliseconds. The result is never 0.
 func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }
 
-// clockReading returns the current time for storing or restoring a share-partition state. Below feature level
-// LevelPauses the clock id is 0, because the cluster may contain a broker that cannot read stored retry backoffs.
+// clockReading returns the current time for storing or restoring a share-partition state.
 func (d *Dispatcher) clockReading() sharepartition.ClockReading {
-	if d.o.Image().FeatureLevel() < meta.LevelPauses {
-		return sharepartition.ClockReading{Now: d.now()}
-	}
 	return sharepartition.ClockReading{Clock: d.clockID, Now: d.now()}
 }
 

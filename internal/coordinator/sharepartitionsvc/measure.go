@@ -147,10 +147,7 @@ func (d *Dispatcher) measurePartition(key partitionKey, part *partition.Partitio
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
 	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.Dropped, f.Expired
 	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyRecords(part)
-	// Below feature level LevelPauses these counters are not stored, and restart at every load.
-	if out.HasAttempts = d.clockReading().Clock != 0; out.HasAttempts {
-		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
-	}
+	out.HasAttempts, out.ExpiredLocks, out.Redeliveries, out.Paused = true, f.ExpiredLocks, f.Redeliveries, f.Paused
 	return m
 }
 

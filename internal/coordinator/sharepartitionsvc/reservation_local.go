@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
@@ -134,28 +133,21 @@ func (x *localReservation) end(d *Dispatcher) {
 	}
 	x.session.reservation = nil
 	d.reservations = slices.DeleteFunc(d.reservations, func(other *localReservation) bool { return other == x })
-	asked, _ := d.otherLeaders()
-	for _, to := range asked {
+	for _, to := range d.otherLeaders() {
 		d.releaseTasks = append(d.releaseTasks, x.reserveTask(to, 0, func(wire.Message) {}))
 	}
 	x.session.wakeFetch()
 	d.wakeRunLoop()
 }
 
-// otherLeaders returns the other brokers that may deliver records and that support reservations. areAll is false if
-// a broker is left out because its version is too old.
-func (d *Dispatcher) otherLeaders() (list []kafka.BrokerID, areAll bool) {
-	areAll = true
+// otherLeaders returns the other brokers that may deliver records.
+func (d *Dispatcher) otherLeaders() (list []kafka.BrokerID) {
 	for _, b := range d.o.Image().Brokers() {
-		switch {
-		case b.ID == d.o.Self || b.Fenced || !b.Role.HoldsPartitions():
-		case b.Features < meta.LevelPauses:
-			areAll = false
-		default:
+		if b.ID != d.o.Self && !b.Fenced && b.Role.HoldsPartitions() {
 			list = append(list, b.ID)
 		}
 	}
-	return list, areAll
+	return list
 }
 
 func (x *localReservation) reserveTask(to kafka.BrokerID, lasts int32, answered func(wire.Message)) *Task {
@@ -188,11 +180,8 @@ func (x *localReservation) beginRound(d *Dispatcher, tasks []*Task, now kafka.Ti
 		x.end(d)
 		return tasks
 	}
-	asked, areAll := d.otherLeaders()
+	asked := d.otherLeaders()
 	x.round = &reserveRound{began: now, pending: len(asked)}
-	if !areAll {
-		x.round.worst = unknownElsewhere
-	}
 	for _, to := range asked {
 		tasks = append(tasks, x.reserveTask(to, reservationTTL, func(response wire.Message) { x.onResponse(d, response) }))
 	}

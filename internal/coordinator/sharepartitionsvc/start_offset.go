@@ -1,7 +1,6 @@
 package sharepartitionsvc
 
 import (
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
@@ -38,9 +37,8 @@ func (a *initPointCache) take(now kafka.Timestamp, key partitionKey) *shareparti
 	return x
 }
 
-// recordInitPoint notes the current time and end offsets for a share-partition that has no state yet. From feature
-// level LevelPauses on, the point is stored at the coordinator before the start offset is chosen, so that a later
-// leader uses the same point.
+// recordInitPoint notes the current time and end offsets for a share-partition that has no state yet. The point is
+// stored at the coordinator before the start offset is chosen, so that a later leader uses the same point.
 func (t *leaderState) recordInitPoint() {
 	d := t.owner.d
 	if t.initPoint == nil {
@@ -51,10 +49,6 @@ func (t *leaderState) recordInitPoint() {
 		if o.HighWatermark < o.EpochStart {
 			t.initPoint.High, t.initPoint.Stable = o.EpochStart, o.EpochStart
 		}
-	}
-	if d.o.Image().FeatureLevel() < meta.LevelPauses {
-		t.requestStartOffset()
-		return
 	}
 	t.lease.ProposeInitPoint(*t.initPoint)
 	t.store = retryState{}

@@ -90,7 +90,7 @@ func idleMember(s fixture.GapCluster, opts ...kgo.Opt) *kgo.Client {
 func TestMissed_WarnsOnlyWhenTheGroupReturns(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
 		t.Run(name, func(t *testing.T) {
-			withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+			withGapRig(t, 1, func(s fixture.GapCluster) {
 				s.Produce(s.Admin, "orders", 0, 0, 20)
 				commitAt(s, "billing", 5)
 				trimOrders(s, 8)
@@ -136,7 +136,7 @@ func TestDoctor_NearRetentionWarnsOnlyOfAMemberThatIsBehind(t *testing.T) {
 
 func TestMissed_APurgeThatOvertakesTheMarker(t *testing.T) {
 	for commits, want := range map[bool]string{true: "", false: "trim 5 to 19"} {
-		withGapRig(t, 3, 0, func(s fixture.GapCluster) {
+		withGapRig(t, 3, func(s fixture.GapCluster) {
 			s.Produce(s.Admin, "orders", 0, 0, 20)
 			commitAt(s, "billing", 5)
 			end := sendOffset(s, 20)
@@ -182,7 +182,7 @@ func sendOffset(s fixture.GapCluster, offset int64) (end func(commits bool)) {
 
 // The topic and the group are deleted after each request of health and the doctor in turn.
 func TestDoctor_WhatIsDeletedMeanwhileCausesNothing(t *testing.T) {
-	withGapRig(t, 3, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 3, func(s fixture.GapCluster) {
 		s.AwaitISR(s.Admin, kafka.OffsetsTopic, 0, 3)
 		said := func(h health.Health, r risk.Report) string {
 			all := slices.Concat(h.Reasons, h.Warnings, r.Unknown)

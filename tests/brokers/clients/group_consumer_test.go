@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/polling"
 )
@@ -231,21 +229,5 @@ func TestConsumerProtocol_APatternFollowsTopics(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.awaitAssignment("consumer Stable map[a:6]")
-	})
-}
-
-func TestConsumerProtocol_BelowItsLevelTheRefusalNamesTheUpgrade(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f := brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 1, Settings: []string{"offsets.topic.num.partitions", "1"}})
-		f.Brokers[0].Level = meta.LevelTransactions - 1
-		f.StartAll()
-		c := f.Client()
-		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		q.Group, q.MemberID, q.RebalanceTimeoutMillis, q.SubscribedTopicNames = "g", "m", 1000, []string{"t"}
-		q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		p := brokertest.Request[*kmsg.ConsumerGroupHeartbeatResponse](t, c, q)
-		if p.ErrorCode != kerr.UnsupportedVersion.Code || !strings.Contains(*p.ErrorMessage, "holdfast cluster upgrade") {
-			t.Errorf("answered with %+v", p)
-		}
 	})
 }

@@ -10,22 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
 
-// withGapRig runs `test` on a cluster whose brokers support feature levels up to `level`, or all levels if `level`
-// is 0.
-func withGapRig(t *testing.T, brokers int, level meta.FeatureLevel, test func(fixture.GapCluster), settings ...string) {
+// withGapRig runs `test` on a cluster with the topic "orders" and a coordinator for the group "billing".
+func withGapRig(t *testing.T, brokers int, test func(fixture.GapCluster), settings ...string) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: brokers, Seed: 5200, AdminListeners: true,
 			Settings: append(settings, "offsets.topic.num.partitions", "1", "transaction.state.log.num.partitions", "1",
 				"log.retention.check.interval.ms", "1000")})
-		for _, b := range f.Brokers {
-			b.Level = level
-		}
 		f.StartAll()
 		c := f.Client()
 		f.CreateTopic(c, "orders", 1, int16(brokers))
@@ -67,7 +62,7 @@ func wantMetric(s fixture.GapCluster, name string, want float64) {
 }
 
 func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		s.Produce(s.Admin, "orders", 0, 0, 20)
 		commitAt(s, "billing", 5)
 		commitAt(s, "audit", 20)
@@ -90,7 +85,7 @@ func TestMissed_OutlivesTheNextCommitUntilItIsAccepted(t *testing.T) {
 }
 
 func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		p := s.Client(kgo.TransactionalID("shop"), kgo.ManualFlushing())
 		defer p.Close()
 		for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} { // the markers get offsets 10 and 21
@@ -113,7 +108,7 @@ func TestMissed_MarkersAndAbortedRecordsAreNoGap(t *testing.T) {
 }
 
 func TestMissed_ReachesTheNextCoordinatorAndSurvivesIt(t *testing.T) {
-	withGapRig(t, 3, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 3, func(s fixture.GapCluster) {
 		s.Produce(s.Admin, "orders", 0, 0, 20)
 		commitAt(s, "billing", 5)
 		trimOrders(s, 8)
@@ -129,7 +124,7 @@ func TestMissed_ReachesTheNextCoordinatorAndSurvivesIt(t *testing.T) {
 }
 
 func TestMissed_OffsetsThatExpireBeforeRecords(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		s.Produce(s.Admin, "orders", 0, 0, 20)
 		commitAt(s, "billing", 5)
 		commitAt(s, "audit", 20)
@@ -148,7 +143,7 @@ func TestMissed_OffsetsThatExpireBeforeRecords(t *testing.T) {
 }
 
 func TestMissed_HealthWarnsOfANamedGroup(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		s.Produce(s.Admin, "orders", 0, 0, 20)
 		commitAt(s, "billing", 5)
 		alter(s, "retention.groups", "billing", "retention.ms", "1000", "retention.groups.max.ms", "10000")
@@ -165,22 +160,8 @@ func TestMissed_HealthWarnsOfANamedGroup(t *testing.T) {
 	})
 }
 
-func TestMissed_NothingIsWrittenBelowItsLevel(t *testing.T) {
-	withGapRig(t, 1, meta.LevelUnread-1, func(s fixture.GapCluster) {
-		s.Produce(s.Admin, "orders", 0, 0, 20)
-		commitAt(s, "billing", 5)
-		trimOrders(s, 8)
-		<-time.After(5 * time.Second)
-		ends, err := s.Kadm.ListEndOffsets(s.T.Context(), kafka.OffsetsTopic)
-		s.Must(err)
-		if g, end := s.WantMissed("billing", ""), ends[kafka.OffsetsTopic][0].Offset; g.Unread != 3 || end != 1 {
-			s.T.Errorf("%d offsets have expired unread, and %s has %d records", g.Unread, kafka.OffsetsTopic, end)
-		}
-	})
-}
-
 func TestMissed_SurvivesCompactionAndARestart(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		_, err := s.Kadm.AlterTopicConfigs(s.T.Context(), brokertest.SetConfigs("segment.bytes", "1024"), kafka.OffsetsTopic)
 		s.Must(err)
 		s.Produce(s.Admin, "orders", 0, 0, 20)
@@ -208,7 +189,7 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 		"subscribed with a pattern": {kgo.ConsumeTopics("inv.*"), kgo.ConsumeRegex(), kgo.ServerSideBalancer()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+			withGapRig(t, 1, func(s fixture.GapCluster) {
 				s.CreateTopic(s.Admin, "invoices", 1, 1)
 				s.Produce(s.Admin, "orders", 0, 0, 20)
 				commits := brokertest.OrdersOffset(5)
@@ -235,7 +216,7 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 // Gaps that exceed the limit on metric series must still be counted. Otherwise an alert that excludes throwaway
 // groups by name would miss the other groups.
 func TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted(t *testing.T) {
-	withGapRig(t, 1, 0, func(s fixture.GapCluster) {
+	withGapRig(t, 1, func(s fixture.GapCluster) {
 		s.Produce(s.Admin, "orders", 0, 0, 10)
 		for i := range 1000 {
 			commitAt(s, fmt.Sprint("console-consumer-", i), 0)

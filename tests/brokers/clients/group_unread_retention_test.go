@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -373,18 +372,6 @@ func TestUnread_NamingAGroupAndForcingNeedRights(t *testing.T) {
 		_, err := f.adm.CreateTopic(f.T.Context(), 1, 1, map[string]*string{config.GroupsKey: new("billing")}, "new")
 		if code := f.trim(5, true); !errors.Is(err, kerr.GroupAuthorizationFailed) || code != kafka.ErrClusterAuthorizationFailed {
 			f.T.Errorf("a new topic gets %v, and a forced trim %v", err, code)
-		}
-	})
-}
-
-func TestUnread_NeedsItsFeatureLevel(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f := fixture.NewTxnCluster(t, 2, 1)
-		f.Brokers[0].Level = meta.LevelUnread - 1
-		f.Start()
-		made, err := kadm.NewClient(f.Admin).CreateTopic(t.Context(), 1, 1, map[string]*string{config.GroupsKey: new("billing")}, "orders")
-		if err == nil || !strings.Contains(made.ErrMessage, "cluster upgrade") {
-			t.Errorf("%v: %s", err, made.ErrMessage)
 		}
 	})
 }

@@ -74,31 +74,19 @@ func TestRetry_AfterCompaction(t *testing.T) {
 	})
 }
 
-// Upgraded brokers must store no checksums until the feature level is finalised, so that the older version can take over again.
-func TestRetry_ChecksumsWaitForTheirLevel(t *testing.T) {
+func TestRetry_EveryReplicaStoresChecksums(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, meta.LevelChecksums-1)
-		for _, b := range k.Brokers {
-			k.AwaitISR(k.Admin, "kv", 0, 3)
-			k.Must(b.Stop())
-			b.Level = meta.FeatureLevelMax
-			k.StartAll()
-		}
+		k := fixture.StartCompacted(t, meta.FeatureLevelMax)
 		k.AwaitISR(k.Admin, "kv", 0, 3)
 		wantProduced(k, keyedBatch(k, 7, "old", "a"), kafka.ErrNone, 0)
-		for _, isFinalised := range []bool{false, true} {
-			k.Put("a=new")
-			k.Want("a=new")
-			for _, b := range k.Brokers {
-				windows := b.Files("kv-0", logfile.SuffixWindow)
-				newest, err := vfs.ReadFile(b.Env.Disk, path.Join(brokertest.DataDir, "kv-0", path.Base(windows[len(windows)-1])), 1<<10)
-				k.Must(err)
-				if files := b.Files("kv-0", logfile.NameChecksums); (newest[1] == 3) != isFinalised || (len(files) > 0) != isFinalised {
-					t.Errorf("finalised %t: broker %d has a window of version %d, and %v", isFinalised, b.ID, newest[1], files)
-				}
-			}
-			if said := k.Finalize(k.Admin); said != "" {
-				t.Fatal(said)
+		k.Put("a=new")
+		k.Want("a=new")
+		for _, b := range k.Brokers {
+			windows := b.Files("kv-0", logfile.SuffixWindow)
+			newest, err := vfs.ReadFile(b.Env.Disk, path.Join(brokertest.DataDir, "kv-0", path.Base(windows[len(windows)-1])), 1<<10)
+			k.Must(err)
+			if files := b.Files("kv-0", logfile.NameChecksums); newest[1] != 3 || len(files) == 0 {
+				t.Errorf("broker %d has a window of version %d, and %v", b.ID, newest[1], files)
 			}
 		}
 	})

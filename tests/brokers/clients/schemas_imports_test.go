@@ -143,18 +143,14 @@ func TestSchemas_ObserveModeReportsNoImport(t *testing.T) {
 	})
 }
 
-func TestSchemas_AnACLForASubjectWaitsForTheUpgrade(t *testing.T) {
+func TestSchemas_AnACLMayNameASubject(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 2, Directory: "level24",
-			Settings: []string{"super.users", "User:ANONYMOUS"}})
+		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 2, Settings: []string{"super.users", "User:ANONYMOUS"}})
 		c := f.Client()
 		acl := kadm.NewACLs().Topics("/subjects/a/b").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe).
 			Deny("User:ann").DenyHosts("*")
-		for _, isFinal := range []bool{false, true} {
-			if got, err := kadm.NewClient(c).CreateACLs(t.Context(), acl); err != nil || (got[0].Err == nil) != isFinal {
-				t.Errorf("with the upgrade finalized being %t: %+v, %v", isFinal, got, err)
-			}
-			f.Finalize(c)
+		if got, err := kadm.NewClient(c).CreateACLs(t.Context(), acl); err != nil || got[0].Err != nil {
+			t.Errorf("%+v, %v", got, err)
 		}
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/protocol/kafka"
@@ -183,37 +182,6 @@ func TestAttempts_AWorkerThatHangsInAnotherJobProvesNothing(t *testing.T) {
 		w.here.WaitsFor("0-0x2") // the consumer keeps fetching meanwhile
 		<-time.After(31 * time.Second)
 		y.WantFigures("start 0, waiting 1")
-	})
-}
-
-// During an upgrade, an older broker cannot report which records a share consumer holds there, and the stored state
-// cannot mark a record as suspected of crashing consumers.
-func TestAttempts_DuringAnUpgrade(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f := fixture.NewTxnCluster(t, 2, 3)
-		old, must := f.Brokers[2], f.Must
-		old.Level = meta.LevelPauses - 1
-		f.Start()
-		y := fixture.ShareClusterOf(f)
-		y.CreateOn(y.Admin, "jobs", 1, "1", 1)
-		y.SetGroup(config.ShareResetKey, "earliest")
-		y.SetGroup(config.ShareDeliveryLimitKey, "2")
-		y.Fill(1)
-		a := y.JoinConsumer("a")
-		for _, want := range []string{"0-0x1", "0-0x2", "0-0x2"} {
-			a.Gets(1, want)
-			crash(a)
-		}
-		must(old.Stop())
-		old.Level = 0
-		must(old.Start(t.Context()))
-		<-time.After(10 * time.Second)
-		a.Gets(1, "0-0x2")
-		crash(a)
-		y.WantFigures("start 1, given up 1")
-		if level := y.Finalized(y.Admin); level >= meta.LevelPauses {
-			t.Errorf("the cluster is at level %d", level)
-		}
 	})
 }
 

@@ -8,9 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/coordinator/sharepartition"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
@@ -55,22 +53,6 @@ func TestFigures_ExpiredLocksAreCountedAndLoggedOnceAMinute(t *testing.T) {
 		if f := y.Figures(0); !f.HasAttempts || f.ExpiredLocks != 2 || f.Redeliveries != 1 || f.Paused != 1 {
 			y.T.Errorf("without a worker the queue has %+v", f)
 		}
-	})
-}
-
-func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		f := fixture.NewTxnCluster(t, 2, 1)
-		f.Brokers[0].Level, f.AdminListeners = meta.LevelPauses-1, true
-		f.Start()
-		y := fixture.ShareClusterOf(f)
-		y.CreateOn(y.Admin, "jobs", 1, "1", 1)
-		y.SetGroup(config.ShareResetKey, "earliest")
-		y.Fill(1)
-		a := y.JoinConsumer("a")
-		a.Gets(1, "0-0x1")
-		a.Acks(sharepartition.Release, 0, 0, kafka.ErrNone)
-		wantMetrics(y, y.Brokers[0], map[string]float64{"waiting_records": 1, "expired_locks_total": -1, "paused_records": -1})
 	})
 }
 

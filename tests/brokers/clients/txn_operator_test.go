@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/txnmarker"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
@@ -318,50 +317,19 @@ func TestTransactions_AfterTheClusterIsRecovered(t *testing.T) {
 	})
 }
 
-// Below the feature level for transactions, clients must be told to upgrade the cluster, and no internal topic may
-// be created. At that level, they must see transaction version 2.
-func TestTransactions_ComeWithTheUpgrade(t *testing.T) {
+// Clients must see transaction version 2 and group version 1.
+func TestTransactions_AreAFinalizedFeature(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 3)
-		old := f.Brokers[2]
-		old.Level = meta.LevelTransactions - 1
 		f.Start()
 		f.CreateOn(f.Admin, "a", 1, "2", 1, 2, 3)
-		features := func() (levels map[string]int16, epoch int64) {
-			q := &kmsg.ApiVersionsRequest{ClientSoftwareName: "t", ClientSoftwareVersion: "1"}
-			r := brokertest.Request[*kmsg.ApiVersionsResponse](t, f.Admin, q)
-			levels = map[string]int16{}
-			for _, x := range r.FinalizedFeatures {
-				levels[x.Name] = x.MaxVersionLevel
-			}
-			return levels, r.FinalizedFeaturesEpoch
+		q := &kmsg.ApiVersionsRequest{ClientSoftwareName: "t", ClientSoftwareVersion: "1"}
+		levels := map[string]int16{}
+		for _, x := range brokertest.Request[*kmsg.ApiVersionsResponse](t, f.Admin, q).FinalizedFeatures {
+			levels[x.Name] = x.MaxVersionLevel
 		}
-		before, epochBefore := features()
-		find := &kmsg.FindCoordinatorRequest{CoordinatorType: 1, CoordinatorKeys: []string{"shop"}}
-		found := brokertest.Request[*kmsg.FindCoordinatorResponse](t, f.Admin, find).Coordinators[0]
-		if found.ErrorMessage == nil || !strings.Contains(*found.ErrorMessage, "holdfast cluster upgrade") {
-			t.Errorf("below the level: %+v", found)
-		}
-		raise := &kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
-			{Feature: "transaction.version", MaxVersionLevel: 2, UpgradeType: 1}}}
-		why := brokertest.Request[*kmsg.UpdateFeaturesResponse](t, f.Admin, raise).ErrorMessage
-		if why == nil || !strings.Contains(*why, "cluster upgrade") {
-			t.Error("transaction.version is raised by itself, or nobody is told how")
-		}
-		if m, err := brokertest.Metadata(f.Admin); err != nil || m.Topics.Has(kafka.TransactionsTopic) {
-			t.Errorf("topics below the level: %v, %v", m.Topics.Names(), err)
-		}
-		if err := old.Stop(); err != nil {
-			t.Fatal(err)
-		}
-		old.Level = 0
-		f.StartAll()
-		if refusal := f.Finalize(f.Admin); refusal != "" {
-			t.Fatal(refusal)
-		}
-		after, epoch := features()
-		if len(before) != 2 || after["transaction.version"] != 2 || after["group.version"] != 1 || epoch <= epochBefore {
-			t.Errorf("features %v at %d, then %v at %d", before, epochBefore, after, epoch)
+		if levels["transaction.version"] != 2 || levels["group.version"] != 1 {
+			t.Errorf("features %v", levels)
 		}
 		f.Producer("shop").Commit("1", "a")
 		f.WantCommitted([]string{"1"}, "a")

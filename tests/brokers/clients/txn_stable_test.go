@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -151,12 +150,10 @@ func TestTransactions_APowerCutTakesAMarkerFromThePageCache(t *testing.T) {
 	})
 }
 
-// A transactional batch must be refused below the feature level for transactions. The previous release would serve
-// it to all consumers, and never end its transaction.
-func TestTransactions_NoBatchBelowTheirLevel(t *testing.T) {
+// A transactional batch must be refused if its request has no transactional id.
+func TestTransactions_NoBatchWithoutAnID(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		r := brokertest.NewStandalone(t, 1)
-		r.Level = meta.LevelTransactions - 1
 		r.MustStart()
 		defer func() { _ = r.Stop() }() // errors of the stop do not matter here
 		c := r.Client()
@@ -169,13 +166,11 @@ func TestTransactions_NoBatchBelowTheirLevel(t *testing.T) {
 		b := record.NewBuilder(record.Options{Transactional: true, Producer: &record.Producer{ID: 1}})
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, nil)
 		batch, _ := b.Build(nil) // Build cannot fail without compression
-		for id, want := range map[*string]kafka.ErrorCode{
-			kmsg.StringPtr("shop"): kafka.ErrUnsupportedVersion, nil: kafka.ErrTransactionalIDAuthorizationFailed} {
-			q := &kmsg.ProduceRequest{TransactionID: id, Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{
-				{Topic: "t", TopicID: m.Topics["t"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
-			if got := kafka.ErrorCode(brokertest.Request[*kmsg.ProduceResponse](t, c, q).Topics[0].Partitions[0].ErrorCode); got != want {
-				t.Errorf("%v, want %v", got, want)
-			}
+		q := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{
+			{Topic: "t", TopicID: m.Topics["t"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
+		got := kafka.ErrorCode(brokertest.Request[*kmsg.ProduceResponse](t, c, q).Topics[0].Partitions[0].ErrorCode)
+		if want := kafka.ErrTransactionalIDAuthorizationFailed; got != want {
+			t.Errorf("%v, want %v", got, want)
 		}
 		if _, end := brokertest.LogBounds(r.T, c, "t"); end != 0 {
 			t.Errorf("the log ends at %d", end)

@@ -3,7 +3,7 @@
 // lost offsets for Apache Kafka, and for brokers with a planted fault (a deliberate bug). Each result is checked
 // again with --check.
 //
-// The command cannot detect five of the planted faults. commit-early, commit-before-high-watermark,
-// clean-moves-nothing and clean-raises-early lose committed group offsets, and the command commits no offsets.
+// The command cannot detect three of the planted faults. commit-early and commit-before-high-watermark
+// lose committed group offsets, and the command commits no offsets.
 // forget-reaped resurrects deleted keys, and the command writes no tombstones.
 package verify
