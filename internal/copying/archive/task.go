@@ -22,8 +22,8 @@ type LogState struct {
 	// [Start, Evictable).
 	Tiered    bool
 	Evictable kafka.Offset
-	// IsDated is true if the feature level allows ages in the manifest. Now is the cluster's time, and Leader is the
-	// uploading broker.
+	// IsDated is true if Now and Leader are set, so that manifest entries get ages. Now is the cluster's time, and
+	// Leader is the uploading broker.
 	IsDated bool
 	Now     kafka.Timestamp
 	Leader  kafka.BrokerID

@@ -9,7 +9,7 @@ import (
 
 // WithTier returns the state of the log of the partition `p`, completed by what the metadata says about tiering.
 func (l LogState) WithTier(image *meta.Image, p meta.Partition, now kafka.Timestamp) LogState {
-	l.IsDated, l.Now, l.Leader = image.FeatureLevel() >= meta.LevelTiering, now, p.Leader
+	l.IsDated, l.Now, l.Leader = true, now, p.Leader
 	if tier := image.Tier(kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}); tier != nil {
 		l.Tiered, l.Evictable = true, tier.Evictable
 	}

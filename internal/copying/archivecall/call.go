@@ -260,7 +260,7 @@ type Reply struct {
 	Compared   []SampleResult     `json:"compared,omitzero"`
 	Offsets    []PartitionOffsets `json:"marks,omitzero"`
 	Groups     []archive.Group    `json:"groups,omitzero"`
-	// Defaults holds the replying broker's config.Broker.ArchivedDefaults. Older brokers do not set it.
+	// Defaults holds the replying broker's config.Broker.ArchivedDefaults.
 	Defaults map[string]string `json:"defaults,omitzero"`
 }
 

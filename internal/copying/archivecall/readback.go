@@ -123,8 +123,8 @@ type ReadBackStatus struct {
 	Lost      []PartitionError `json:"lost,omitzero"`
 }
 
-// The `topic recover` of older versions looks for these phrases in a broker's message, and so does today's if the broker
-// is older. They must not change.
+// These are phrases of a broker's message about lost objects. The `topic recover` of 0.7.0 looks for them if the reply
+// has no wire.MissingTag.
 const (
 	// EvictedOffsets is part of every description of a lost object.
 	EvictedOffsets = "evicted offsets"

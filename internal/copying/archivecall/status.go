@@ -38,8 +38,7 @@ type Summary struct {
 	// Lacking counts the incomplete partitions of the newest restore point, plus the __consumer_offsets partitions
 	// whose offsets the point could not get.
 	Lacking int `json:"lacking"`
-	// Reading is nil if the cluster does not read backups back, because it does not own the archive or has not
-	// finalised its upgrade.
+	// Reading is nil if the cluster does not read backups back, because it does not own the archive.
 	Reading *ReadBackStatus `json:"reading,omitzero"`
 	// ExpiryBlocked says why no restore point expires. It is empty if expiry works normally.
 	ExpiryBlocked string `json:"kept,omitzero"`

@@ -8,9 +8,9 @@ import (
 )
 
 // ReadsBack reports whether the cluster verifies the restore points of the archive `id` by reading them back. That
-// requires ownership of the archive and a sufficient feature level.
+// requires ownership of the archive.
 func ReadsBack(image *meta.Image, id string) bool {
-	return image.Archive().IsOwned() && image.Archive().ID == id && image.FeatureLevel() >= meta.LevelSound
+	return image.Archive().IsOwned() && image.Archive().ID == id
 }
 
 // HealthOf returns the verification state of a restore point, listing at most `notes` damaged objects. It returns

@@ -25,8 +25,8 @@ func (u *Upload) addBlock(b archive.Block, read partition.CopyResult) {
 	u.blocks, u.age = append(u.blocks, b), max(u.age, log.AgeFrom(b.MaxTimestamp, first, last, now))
 }
 
-// dateChunk adds the age, the largest timestamp and the uploader to the entry of the current chunk, if the feature
-// level allows them.
+// dateChunk adds the age, the largest timestamp and the uploader to the entry of the current chunk, if the task
+// has them.
 func (u *Upload) dateChunk(e *archive.Entry) {
 	if !u.Task.Log.IsDated {
 		return

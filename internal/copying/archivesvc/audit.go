@@ -17,8 +17,7 @@ func (p *auditPass) audit(ctx context.Context, id kafka.TopicIDPartition, pages 
 	if err != nil {
 		return err
 	}
-	image := p.s.o.Quorum.Image()
-	m := image.Manifest(id)
+	m := p.s.o.Quorum.Image().Manifest(id)
 	if m == nil || m.State != meta.Following {
 		return nil
 	}
@@ -30,12 +29,5 @@ func (p *auditPass) audit(ctx context.Context, id kafka.TopicIDPartition, pages 
 	for _, d := range damaged {
 		reports = append(reports, p.s.currentDamage(id, d))
 	}
-	if err := p.s.reportDamage(ctx, p.claim, reports...); err != nil {
-		return err
-	}
-	// At higher feature levels the metadata records the damage, and the status reports it from there.
-	if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
-		p.failing = append(p.failing, PartitionError(image, id, &damaged[0].Why))
-	}
-	return nil
+	return p.s.reportDamage(ctx, p.claim, reports...)
 }

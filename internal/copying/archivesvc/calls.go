@@ -62,7 +62,7 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 }
 
 // finishRestore serves a Finish call, and passes its IncludeFailing on to the brokers. One that misses it stops at a
-// failing object, and the restore's status says so. A broker of 0.4.0 refuses the call, but always skips such objects.
+// failing object, and the restore's status says so.
 func (s *Service) finishRestore(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) (archivecall.Reply, error) {
 	a, err := s.o.Restorer.Finish(ctx, call, submit)
 	if err != nil || call.DryRun || !call.SkipDamage || !call.IncludeFailing {

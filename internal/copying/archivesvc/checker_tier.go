@@ -69,7 +69,7 @@ func (c *checkerState) otherMembers(image *meta.Image) (live, fenced []kafka.Bro
 
 // confirmStore returns an error unless a second member of the cluster finds the newest restore point in its own store.
 // A controller with a stale mount would otherwise write its points there, and read everything back from there. A
-// cluster with one member needs no confirmation. The call has no tasks, so brokers of older versions answer it too.
+// cluster with one member needs no confirmation.
 func (c *checkerState) confirmStore(ctx context.Context, image *meta.Image) error {
 	live, fenced := c.otherMembers(image)
 	if len(live)+len(fenced) == 0 {

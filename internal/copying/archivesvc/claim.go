@@ -32,18 +32,13 @@ func ownID(image *meta.Image) string {
 	return ""
 }
 
-// prepareOwnership returns the store's reader and up-to-date metadata for `archive init` and `archive claim`. It
-// fails if the cluster's feature level does not support archives.
+// prepareOwnership returns the store's reader and up-to-date metadata for `archive init` and `archive claim`.
 func (s *Service) prepareOwnership(ctx context.Context) (*archivestore.Reader, *meta.Image, error) {
 	r, err := s.o.Stores.Reader("")
 	if err != nil {
 		return nil, nil, err
 	}
 	image, err := s.current(ctx)
-	if err == nil && image.FeatureLevel() < meta.LevelArchive {
-		err = refuse("an archive needs feature level %d, but the cluster is at %d: when every broker runs this version, run "+
-			"`holdfast cluster upgrade`", meta.LevelArchive, image.FeatureLevel())
-	}
 	return r, image, err
 }
 

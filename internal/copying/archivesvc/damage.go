@@ -46,8 +46,7 @@ func (s *Service) currentDamage(id kafka.TopicIDPartition, d archivecall.Damage)
 	return objectDamage(PartitionError(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
 }
 
-// reportDamage has the controller record damaged objects, which triggers their repair. At a feature level that
-// cannot record single objects, the whole partition is uploaded again instead.
+// reportDamage has the controller record damaged objects, which triggers their repair.
 func (s *Service) reportDamage(ctx context.Context, claim controller.Claim, reports ...controller.FoundDamage) error {
 	image := s.o.Quorum.Image()
 	reports = slices.DeleteFunc(slices.Clone(reports),
@@ -59,19 +58,11 @@ func (s *Service) reportDamage(ctx context.Context, claim controller.Claim, repo
 		"uploaded again", "objects", len(reports), "topic", reports[0].Topic, "partition", reports[0].ID.Partition,
 		"error", reports[0].Text)
 	for some := range slices.Chunk(reports, damageBatch) {
-		distrust := controller.DistrustManifests{Claim: claim}
 		for i := range some {
 			f := &some[i]
 			f.Found, f.Text = s.clusterTime(), strings.ToValidUTF8(f.Text, "?")
-			if m := image.Manifest(f.ID); m != nil && (f.To > m.Start || f.IsManifest() && f.Made == m.Version) {
-				distrust.Manifests = append(distrust.Manifests, controller.ManifestVersion{ID: f.ID, Version: f.Made})
-			}
 		}
-		var command controller.Command = controller.NoteDamage{Claim: claim, Objects: some}
-		if image.FeatureLevel() < meta.LevelSound {
-			command = distrust
-		}
-		if err := s.submit(ctx, command); err != nil {
+		if err := s.submit(ctx, controller.NoteDamage{Claim: claim, Objects: some}); err != nil {
 			return fmt.Errorf("record the damage of %s: %w", some[0].Name, err)
 		}
 	}

@@ -49,9 +49,8 @@ type sweeper struct {
 
 // auditPass is one audit of all partitions that this broker leads.
 type auditPass struct {
-	s       *Service
-	claim   controller.Claim
-	failing []archivecall.PartitionError
+	s     *Service
+	claim controller.Claim
 }
 
 func newSweeper(s *Service) *sweeper {
@@ -107,7 +106,7 @@ func (w *sweeper) plan(image *meta.Image) {
 	isDue := since >= min(w.delay, w.s.sweepEvery())
 	if isDue {
 		w.beganAt, w.delay = w.s.now(), 24*time.Hour
-		w.unaudited, w.auditedAt, w.pass.failing = w.withLed(image, w.unaudited), time.Time{}, nil
+		w.unaudited, w.auditedAt = w.withLed(image, w.unaudited), time.Time{}
 	}
 	if horizon := image.Archive().Horizon; isDue || horizon != w.horizon && !w.s.keepsObjects(image) && w.s.isFull() {
 		w.unswept, w.horizon = w.withLed(image, w.unswept), horizon
@@ -153,7 +152,7 @@ func (w *sweeper) audit(ctx context.Context) {
 		return err
 	})
 	w.auditedAt = w.s.now()
-	w.setFailing(slices.Concat(w.pass.failing, failed))
+	w.setFailing(failed)
 }
 
 // sweepAudited sweeps a partition ahead of its turn, while the pages that its audit has read are in memory. After a

@@ -25,11 +25,11 @@ const (
 var tieredID = kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}
 
 // secondOwner returns the metadata of a cluster with the partition tieredID that owns generation 2 of an archive.
-func secondOwner(t *testing.T, level meta.FeatureLevel, hazard string, more ...meta.Record) *meta.Image {
+func secondOwner(t *testing.T, hazard string, more ...meta.Record) *meta.Image {
 	t.Helper()
 	replicas := []kafka.BrokerID{1}
 	image, _, err := meta.Empty().Apply(meta.Empty().Offset()+1, append([]meta.Record{
-		&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: level},
+		&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.FeatureLevelMax},
 		&meta.TopicRecord{ID: tieredID.TopicID, Name: "orders"},
 		&meta.PartitionRecord{TopicID: tieredID.TopicID, Replicas: replicas, ISR: replicas, Directories: make([]kafka.DirectoryID, 1),
 			Leader: 1, MinISR: 1, LowestMinISR: 1, TargetReplicas: 1},
@@ -47,14 +47,14 @@ func manifestAt(version int64, state meta.ManifestState) *meta.Manifest {
 
 func TestSweep_KeepsWhatTheManifestOfEvictedRecordsLists(t *testing.T) {
 	m, evicted := manifestAt(firstOwners+5, meta.Following), &meta.Tier{ID: tieredID, Evictable: 10}
-	if got, err := servedManifests(secondOwner(t, meta.LevelTiering, "", m, evicted), tieredID); err != nil || len(got) != 1 ||
+	if got, err := servedManifests(secondOwner(t, "", m, evicted), tieredID); err != nil || len(got) != 1 ||
 		got[0].Manifest != archive.ObjectOf(m) {
 		t.Errorf("the sweep keeps %+v, %v", got, err)
 	}
-	if _, err := servedManifests(secondOwner(t, meta.LevelTiering, "", evicted), tieredID); err == nil {
+	if _, err := servedManifests(secondOwner(t, "", evicted), tieredID); err == nil {
 		t.Error("the sweep goes on without knowing which objects have the evicted records")
 	}
-	if got, err := servedManifests(secondOwner(t, meta.LevelTiering, "", m), tieredID); err != nil || got != nil {
+	if got, err := servedManifests(secondOwner(t, "", m), tieredID); err != nil || got != nil {
 		t.Errorf("without evicted records, the sweep keeps %+v, %v", got, err)
 	}
 }
@@ -63,7 +63,7 @@ func TestOrphans_NeverIncludeObjectsOfAnEarlierOwner(t *testing.T) {
 	carried := manifestAt(firstOwners+5, meta.Following)
 	names := []string{archive.Name(firstOwners+5, 1, archive.KindChunk), archive.Name(firstOwners+6, 1, archive.KindChunk),
 		archive.Name(secondOwners+1, 1, archive.KindChunk)}
-	got := archive.UploadKnowledge{ID: tieredID, Accepted: carried}.Orphans(names, secondOwner(t, meta.LevelTiering, "", carried))
+	got := archive.UploadKnowledge{ID: tieredID, Accepted: carried}.Orphans(names, secondOwner(t, "", carried))
 	if !slices.Equal(got.Names, names[2:]) {
 		t.Errorf("the orphans are %q", got.Names)
 	}
@@ -83,7 +83,7 @@ func TestOrphans_StayIfARebuiltListMayHaveThem(t *testing.T) {
 		"a list was rebuilt":      {meta.Following, secondOwners + 5, 10, queued.Names[1:]},
 		"nothing is evicted":      {meta.Damaged, secondOwners + 5, 0, queued.Names},
 	} {
-		image := secondOwner(t, meta.LevelTiering, "", manifestAt(secondOwners+5, c.state),
+		image := secondOwner(t, "", manifestAt(secondOwners+5, c.state),
 			&meta.Tier{ID: tieredID, Evictable: c.evictable, Rewritten: c.rewritten})
 		if got := queued.WithoutRebuilt(image).Names; !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q are deleted, want %q", name, got, c.want)
@@ -109,19 +109,17 @@ func TestNoteHazard_RecordsOnlyWhatTheControllerHasRead(t *testing.T) {
 	found := &objects.Rules{Hazard: "rule"}
 	for name, c := range map[string]struct {
 		self     kafka.BrokerID
-		level    meta.FeatureLevel
 		recorded string
 		read     *objects.Rules
 		want     []string
 	}{
-		"a new rule":             {1, meta.LevelTiering, "", found, []string{"rule"}},
-		"a recorded rule":        {1, meta.LevelTiering, "rule", found, nil},
-		"a removed rule":         {1, meta.LevelTiering, "rule", &objects.Rules{}, []string{""}},
-		"the rules are unread":   {1, meta.LevelTiering, "rule", nil, nil},
-		"another broker":         {2, meta.LevelTiering, "", found, nil},
-		"an older feature level": {1, meta.LevelTiering - 1, "", found, nil},
+		"a new rule":           {1, "", found, []string{"rule"}},
+		"a recorded rule":      {1, "rule", found, nil},
+		"a removed rule":       {1, "rule", &objects.Rules{}, []string{""}},
+		"the rules are unread": {1, "rule", nil, nil},
+		"another broker":       {2, "", found, nil},
 	} {
-		q := &refusingQuorum{image: secondOwner(t, c.level, c.recorded)}
+		q := &refusingQuorum{image: secondOwner(t, c.recorded)}
 		s := &Service{o: Options{Self: c.self, Quorum: q, Env: env.NewTest(1).Env, Log: slog.New(slog.DiscardHandler)}}
 		if c.read != nil {
 			s.lifecycle.record(s.o.Quorum.Image().Archive(), time.Time{}, *c.read, nil)

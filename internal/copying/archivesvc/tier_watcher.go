@@ -114,8 +114,7 @@ func countUnowned(image *meta.Image, o *archivecall.Summary) {
 func (s *Service) noteHazard(ctx context.Context) {
 	image := s.o.Quorum.Image()
 	claim, hazard := s.controllerClaim(image), s.lifecycle.known(image.Archive()).Hazard
-	if claim == (controller.Claim{}) || image.FeatureLevel() < meta.LevelTiering ||
-		controller.HazardText(hazard) == image.Archive().Hazard {
+	if claim == (controller.Claim{}) || controller.HazardText(hazard) == image.Archive().Hazard {
 		return
 	}
 	if err := s.submit(ctx, controller.NoteHazard{Claim: claim, Hazard: hazard}); err != nil && ctx.Err() == nil {

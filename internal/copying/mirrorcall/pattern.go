@@ -13,8 +13,7 @@ import (
 type Pattern struct{ whole, excluded *regexp.Regexp }
 
 // A pattern with an exclusion is stored as one string, in the syntax of Java's negative lookahead. No Go regular
-// expression begins with excludeBegin, so no existing pattern changes its meaning, and a version that does not know
-// this form rejects it.
+// expression begins with excludeBegin, so no existing pattern changes its meaning.
 const excludeBegin, excludeEnd = "(?!", "$)"
 
 // Excluding returns the pattern for the topics that match `chosen` but do not match `excluded`.

@@ -62,7 +62,7 @@ type Progress struct {
 	Problem   *mirrorsource.Error  `json:"trouble,omitzero"`
 	// Stopped is how long the partition has not been copying. It is 0 while the partition is copying.
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
-	// Resumed is how long the partition has been copying without interruption. An older broker reports 0.
+	// Resumed is how long the partition has been copying without interruption.
 	Resumed time.Duration `json:"resumed_ns,omitzero"`
 	// Blocked is how long the partition has been waiting only for an open transaction at the source.
 	Blocked time.Duration `json:"blocked_ns,omitzero"`
@@ -74,8 +74,7 @@ type Progress struct {
 
 	Start kafka.Offset `json:"start"`
 	End   kafka.Offset `json:"end"` // the local high watermark
-	// Reached equals End, and exists for programs that read this field. No decision may depend on it, because an
-	// older broker raises it when the source sends no records.
+	// Reached equals End, and exists for programs that read this field.
 	Reached kafka.Offset `json:"reached"`
 	// SourceEnd is the source's high watermark, or NoOffset if the source has not reported it.
 	SourceEnd kafka.Offset `json:"source_end"`
@@ -164,9 +163,6 @@ type LateRange struct {
 // NotesMax is the maximum length of each list of notes in a ControllerStatus.
 const NotesMax = 100
 
-// WidestKept is how long the controller remembers a large replication lag after the standby has caught up.
-const WidestKept = 24 * time.Hour
-
 // ControllerStatus is what the active controller knows about a link.
 type ControllerStatus struct {
 	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
@@ -189,10 +185,7 @@ type ControllerStatus struct {
 	// UncomparedFor is the first error that prevented a comparison, or nil if the partitions are only waiting for
 	// their turn.
 	UncomparedFor *mirrorsource.Error `json:"uncompared_for,omitzero"`
-	// Widest is the largest replication lag (RPO) that a sync round of this controller has caught up with in the
-	// last WidestKept. It is 0 if there was none, or if the feature level stores loss ranges instead.
-	Widest time.Duration `json:"widest_ns,omitzero"`
-	// Schemas is the state of the schema copy. It is nil if the controller runs a version that copies no schemas.
+	// Schemas is the state of the schema copy.
 	Schemas *Schemas `json:"schemas,omitzero"`
 	// Unseen names the source's topics that have records and match the pattern of a standby that was promoted by force, but
 	// have no mirror. It holds at most NotesMax of UnseenCount names.
@@ -245,7 +238,7 @@ type Status struct {
 	// Paused is true if this cluster has deletion.paused. OtherTopics is true if it has not, and has topics of no link or another.
 	Paused      bool `json:"paused,omitzero"`
 	OtherTopics bool `json:"other_topics,omitzero"`
-	// SetsAtPromotion is true if the feature level allows Promotion.PauseDeletion and PromotedTopic.Unvalidated.
+	// SetsAtPromotion is always true. The commands of 0.7.0 use Promotion.PauseDeletion and PromotedTopic.Unvalidated only if it is.
 	SetsAtPromotion bool `json:"sets_at_promotion,omitzero"`
 	// Crowded is true if a disk of this cluster is nearly full.
 	Crowded    bool              `json:"crowded,omitzero"`
@@ -284,8 +277,7 @@ type Topic struct {
 	Partitions []Progress        `json:"partitions,omitzero"` // set only while the topic is being copied
 	Ends       []kafka.Offset    `json:"ends,omitzero"`       // end offsets at the promotion; set only after it
 	Failback   FailbackState     `json:"back,omitzero"`       // set only after the promotion
-	// PartitionCount includes the partitions that were added since the promotion. It is set only after the promotion,
-	// and older brokers do not set it.
+	// PartitionCount includes the partitions that were added since the promotion. It is set only after the promotion.
 	PartitionCount int `json:"partition_count,omitzero"`
 	// WasCompacted is true if the topic was compacted while it was a mirror, and its cleanup policy has changed
 	// since.

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -94,9 +93,6 @@ func (s *Service) handleLinkCommand(ctx context.Context, call mirrorcall.Call, s
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
 		promote.SkipIn, promote.PauseDeletion = p.SkipIn, p.PauseDeletion
 		for _, t := range p.Topics {
-			if !storesRanges(s.o.Quorum.Image()) { // an older controller would reject the SourceEnds field
-				t.SourceEnds = nil
-			}
 			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends, Hold: t.Hold,
 				Groups: t.Groups, GroupsMax: t.GroupsMax, SourceEnds: t.SourceEnds, Unvalidated: t.Unvalidated})
 		}
@@ -159,7 +155,7 @@ func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, su
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
 	case mirrorcall.SetStandby:
-		if err = checkPattern(s.o.Quorum.Image(), call.Pattern); err == nil {
+		if _, err = mirrorcall.ParsePattern(call.Pattern); err == nil {
 			_, err = submit(ctx, controller.SetLink{Link: call.Link, Source: cluster.ID, Pattern: &call.Pattern, Throttle: call.Throttle,
 				At: s.o.Broker.Confirmer().Stamp()})
 		}
@@ -167,17 +163,6 @@ func (s *Service) handleSourceCall(ctx context.Context, call mirrorcall.Call, su
 		err = s.unknownCall(call)
 	}
 	return a, err
-}
-
-// checkPattern validates the topic pattern of a standby. It refuses a pattern with an exclusion while the feature
-// level still allows controllers that cannot parse exclusions.
-func checkPattern(image *meta.Image, pattern string) error {
-	if _, excluded := mirrorcall.SplitPattern(pattern); excluded != "" && image.FeatureLevel() < meta.LevelCutover {
-		return mirrorsource.Errorf(mirrorsource.Failed, "a standby with --exclude needs feature level %d: run `holdfast cluster upgrade`",
-			meta.LevelCutover)
-	}
-	_, err := mirrorcall.ParsePattern(pattern)
-	return err
 }
 
 func (s *Service) describe(ctx context.Context, from Source, call mirrorcall.Call) (mirrorsource.Cluster, error) {

@@ -85,8 +85,7 @@ func (s *Service) noteDeleted(ctx context.Context, group string, links []string)
 		Text: "offsets of it were deleted here"}
 	for _, name := range links {
 		l := image.Link(name)
-		// Below LevelCutover, a controller may not know the NoteOmissions command.
-		if l == nil || l.Pattern == "" || image.FeatureLevel() < meta.LevelCutover {
+		if l == nil || l.Pattern == "" {
 			continue
 		}
 		if _, err := s.submit(ctx, controller.NoteOmissions{Link: name, Pattern: l.Pattern, Omitted: []controller.Omitted{x}}); err != nil {

@@ -65,7 +65,7 @@ func (s *Service) startsOfNew(ctx context.Context, from Source, cluster mirrorso
 	error) {
 	image, counts := s.o.Quorum.Image(), map[string]int{}
 	for _, name := range names {
-		if image.Served().TopicByName(name) == nil && storesRanges(image) {
+		if image.Served().TopicByName(name) == nil {
 			counts[name] = len(cluster.Topics[name].Partitions)
 		}
 	}
@@ -148,7 +148,7 @@ func (k *linkController) follow(ctx context.Context, from Source, l meta.Link) (
 // rememberPause stores whether the source has deletion.paused, because a forced promotion cannot ask.
 func (k *linkController) rememberPause(ctx context.Context, l meta.Link, v topicSnapshot) error {
 	isPaused := mirrorcall.IsPaused(v.settings)
-	if len(v.settings) == 0 || isPaused == l.SourcePaused || k.s.o.Quorum.Image().FeatureLevel() < meta.LevelFailover {
+	if len(v.settings) == 0 || isPaused == l.SourcePaused {
 		return nil
 	}
 	_, err := k.s.submit(ctx, controller.SetLink{Link: l.Name, Source: l.Source, SourcePaused: &isPaused})

@@ -72,8 +72,7 @@ func (k *linkController) followSettings(ctx context.Context, from Source, all []
 			texts = append(texts, why.Text)
 		}
 		// The note has partition 0, so that it does not replace a note about the group's offsets, which has -1.
-		// Below LevelPauses no note is made, because an older broker would count it as a note about offsets.
-		if len(texts) > 0 && k.s.o.Quorum.Image().FeatureLevel() >= meta.LevelPauses {
+		if len(texts) > 0 {
 			notes = append(notes, mirrorcall.Note{Group: settled.Group,
 				Error: *mirrorsource.Errorf(mirrorcall.SettingsDiffer, "%s", strings.Join(texts, "; "))})
 		}

@@ -49,12 +49,6 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 			fail([]int{i}, mirrorsource.ErrorOf(err))
 			continue
 		}
-		// An older coordinator would create a consumer group instead of a share group.
-		if g.IsShare() && s.o.Quorum.Image().FeatureLevel() < meta.LevelShareGroups {
-			fail([]int{i}, mirrorsource.Errorf(mirrorsource.Refused,
-				"it is a share group, and this cluster has none yet: run `holdfast cluster upgrade`"))
-			continue
-		}
 		home := offsets.Partitions[groupsvc.PartitionOf(g.Name, len(offsets.Partitions))]
 		byBroker[home.Leader] = append(byBroker[home.Leader], i)
 	}

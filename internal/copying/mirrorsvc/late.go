@@ -36,21 +36,20 @@ func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isSentinelDu
 func (p *promotedPartition) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
 
 // storeLate stores the results of the searches for late records (written at the source after the promotion) in the
-// metadata, and returns the late offset ranges.
-func (k *linkController) storeLate(ctx context.Context, all []*promotedPartition) (late []mirrorcall.LateRange, _ error) {
+// metadata.
+func (k *linkController) storeLate(ctx context.Context, all []*promotedPartition) error {
 	var ranges, rewound []controller.PartitionRange
 	for _, p := range all {
 		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
 			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset,
 				Recreated: p.recreated})
-			late = append(late, mirrorcall.LateRange{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
 		ranges, rewound = append(ranges, p.uncertainRanges()...), append(rewound, p.rewound(p.divergesEarlier())...)
 	}
 	if err := k.storeRewound(ctx, rewound); err != nil {
-		return nil, err
+		return err
 	}
-	return late, k.s.storeRanges(ctx, ranges)
+	return k.s.storeRanges(ctx, ranges)
 }
 
 func (k *linkController) storeRewound(ctx context.Context, ranges []controller.PartitionRange) error {
@@ -219,10 +218,6 @@ func (p *promotedPartition) ranges() meta.LossRanges {
 // record read afterwards could belong to a log that was rewritten in between.
 func (k *linkController) checkSentinel(ctx context.Context, from Source, p *promotedPartition) error {
 	o, stored := k.sourcePartitionOf(from, p), p.ranges().Sentinel
-	if !storesRanges(k.s.o.Quorum.Image()) {
-		p.late.isSentinelDue = false
-		return nil
-	}
 	last, _, err := o.lastRecord(ctx, 0, p.now.offset)
 	verdict := failback.Kept
 	if err == nil && (last != stored || !isRecord(stored)) {

@@ -1,7 +1,6 @@
 package mirrorsvc
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -49,7 +48,6 @@ type linkController struct {
 	promotions int // promotions counts the link's topics that are no longer being copied.
 	status     mirrorcall.ControllerStatus
 	polledAt   time.Time
-	widestAt   time.Time
 	watchedAt  time.Time
 	tiered     map[string][]string // tiered has config.TieringLike of each tiered source topic.
 }
@@ -101,25 +99,11 @@ func (k *linkController) currentStatus() mirrorcall.ControllerStatus {
 	if w.PollAge = mirrorcall.Never; !k.polledAt.IsZero() {
 		w.PollAge = k.s.o.Clock.Since(k.polledAt)
 	}
-	if k.s.o.Clock.Since(k.widestAt) > mirrorcall.WidestKept {
-		w.Widest = 0
-	}
 	if !k.watchedAt.IsZero() {
 		w.LateCheckAge = max(1, k.s.o.Clock.Since(k.watchedAt))
 	}
-	if image := k.s.o.Quorum.Image(); storesRanges(image) {
-		w.SetLate(storedLate(image, k.name))
-	}
+	w.SetLate(storedLate(k.s.o.Quorum.Image(), k.name))
 	return w
-}
-
-// recordWidestLag remembers the largest replication lag (RPO) that a finished sync round has caught up with,
-// because only after the catch-up can an operator verify what the lag may have cost. It applies only at feature
-// levels that store no loss ranges.
-func (k *linkController) recordWidestLag(window time.Duration) {
-	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.currentStatus().Widest {
-		k.updateStatus(func(w *mirrorcall.ControllerStatus) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
-	}
 }
 
 func firstNotes(list []mirrorcall.Note) []mirrorcall.Note {
@@ -198,9 +182,6 @@ func (k *linkController) round(ctx context.Context, from Source, l meta.Link) (l
 	}
 	if err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})
-	}
-	if err == nil {
-		k.recordWidestLag(age(cmp.Or(l.RoundAt, l.Since), k.s.o.Broker.Confirmer().Stamp()))
 	}
 	return listed, err
 }

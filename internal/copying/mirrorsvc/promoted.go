@@ -64,12 +64,11 @@ func (k *linkController) watchPromoted(ctx context.Context, from Source, l meta.
 		return err
 	}
 	uncompared := k.compareAll(ctx, from, all)
-	late, err := k.storeLate(ctx, slices.DeleteFunc(all, func(p *promotedPartition) bool { return !p.mayBeLate() }))
+	err = k.storeLate(ctx, slices.DeleteFunc(all, func(p *promotedPartition) bool { return !p.mayBeLate() }))
 	if err != nil {
 		return err
 	}
 	k.updateStatus(func(w *mirrorcall.ControllerStatus) {
-		w.SetLate(late)
 		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared), firstFailure(uncompared), began
 	})
 	return nil

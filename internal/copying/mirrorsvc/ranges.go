@@ -14,14 +14,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-func storesRanges(image *meta.Image) bool { return image.FeatureLevel() >= meta.LevelCutover }
-
-// unstored returns the loss ranges that the metadata does not fully cover yet. It returns none if the feature level
-// stores no ranges.
+// unstored returns the loss ranges that the metadata does not fully cover yet.
 func unstored(image *meta.Image, ranges []controller.PartitionRange) []controller.PartitionRange {
 	return slices.DeleteFunc(ranges, func(r controller.PartitionRange) bool {
 		t := image.TopicByID(r.ID.TopicID)
-		if t == nil || !storesRanges(image) {
+		if t == nil {
 			return true
 		}
 		stored := t.LossRangesOf(r.ID.Partition)
@@ -103,7 +100,7 @@ func (k *linkController) noteTombstones(ctx context.Context, from Source, l meta
 		isExposed := mirrorcall.OutlastsTombstones(age(since, now), kept) || wasDown && age(since, now).Milliseconds() > kept
 		return since == 0 || !compacts || !isExposed
 	})
-	if len(exposed) > 0 && storesRanges(image) {
+	if len(exposed) > 0 {
 		if err := k.storeTombstones(ctx, from, l, exposed); err != nil {
 			return err
 		}

@@ -76,10 +76,6 @@ func (k *linkController) storeOmitted(ctx context.Context, l meta.Link, listed [
 			news = append(news, x)
 		}
 	}
-	// Below this feature level, only the round's count of omissions can be stored.
-	if image.FeatureLevel() < meta.LevelCutover {
-		return nil
-	}
 	for some := range slices.Chunk(news, controller.OmissionsAtOnce) {
 		if _, err := k.s.submit(ctx, controller.NoteOmissions{Link: l.Name, Pattern: l.Pattern, Omitted: some}); err != nil {
 			return err

@@ -13,7 +13,7 @@ func (p *restorePlanner) planAttach(t *archive.Topic, name string) (all []contro
 	holder := p.image.TopicByID(kafka.TopicID(t.ID))
 	switch {
 	case holder != nil && holder.Name == name && holder.Mirror.IsAttached(): // The call resumes the restore that has attached the topic.
-	case !t.IsTiered() || p.image.Archive().IsOwned() || p.image.FeatureLevel() < meta.LevelTiering:
+	case !t.IsTiered() || p.image.Archive().IsOwned():
 		return nil
 	case p.image.MayHaveHadTopic(kafka.TopicID(t.ID)):
 		p.warn("the tiered topic %s is copied to the disks with its whole history, because this cluster has or had a topic with its id. "+

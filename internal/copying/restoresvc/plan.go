@@ -65,9 +65,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err := p.choose(ctx); err != nil {
 		return nil, err
 	}
-	if err := p.planThrottle(); err != nil {
-		return nil, err
-	}
+	p.planThrottle()
 	p.listTopics()
 	p.warnOfPause()
 	if err := p.checkExpiry(ctx); err != nil {
@@ -182,7 +180,7 @@ func (p *restorePlanner) choose(ctx context.Context) error {
 // was read.
 func (p *restorePlanner) hasExpired() bool {
 	a := p.image.Archive()
-	return a != nil && a.ID == p.Archive && a.HasExpired(p.point.ID) && p.image.FeatureLevel() >= meta.LevelSound
+	return a != nil && a.ID == p.Archive && a.HasExpired(p.point.ID)
 }
 
 func (p *restorePlanner) origin() meta.Origin {
@@ -320,7 +318,7 @@ func (p *restorePlanner) skipsGroups() bool {
 		return p.resumed.NoGroups
 	}
 	wish := p.call.Restore
-	return wish.As != "" && wish.As != p.call.Topics[0] && !wish.GroupOffsets && p.image.FeatureLevel() >= meta.LevelSound
+	return wish.As != "" && wish.As != p.call.Topics[0] && !wish.GroupOffsets
 }
 
 // create has the controller create the topics, or only validate them, in batches that fit into a command. Each

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/copying/schemacopy"
@@ -32,10 +31,6 @@ func (p *restorePlanner) planSchemas(ctx context.Context) (err error) {
 	case wish.SkipSchemas:
 		p.warn("the schemas of the point are left out, so records may not decode, or may decode wrongly where an id has another meaning")
 		p.planIDConflicts(ctx)
-		return nil
-	case p.image.FeatureLevel() < meta.LevelSchemas:
-		p.addObstacle("point %s has schemas, which need feature level %d, and this cluster has level %d; run `holdfast cluster upgrade`%s",
-			p.Point.Point, meta.LevelSchemas, p.image.FeatureLevel(), p.skipSchemasHint())
 		return nil
 	case t.IsIncomplete() && !wish.AllowIncomplete:
 		p.addObstacle("point %s may lack schemas (%s: %s); choose a complete point of `holdfast archive list` with --point, or take what "+

@@ -22,7 +22,7 @@ const rereadListsEvery = 30 * time.Second
 
 // canSkipDamage reports whether `archive finish` lets the restore go on, instead of ending it at once.
 func (s *Service) canSkipDamage(x restoreProgress) bool {
-	if x.restore.Phase != meta.Restoring || s.o.Quorum.Image().FeatureLevel() < meta.LevelTiering {
+	if x.restore.Phase != meta.Restoring {
 		return false
 	}
 	for _, why := range x.causes {

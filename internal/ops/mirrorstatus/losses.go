@@ -67,8 +67,7 @@ func SkippedOf(t mirrorcall.Topic) int64 {
 			stored += x.Offsets
 		}
 	}
-	// The leaders' counters are the only information until the feature level is raised to one that stores loss
-	// ranges.
+	// The leaders' counters also cover losses that are not stored yet.
 	for _, p := range t.Partitions {
 		counted += p.Skipped
 	}
@@ -128,9 +127,6 @@ func uncertainAdvice(t mirrorcall.Topic) (predicate, fix string) {
 // delete.retention.ms, so that the source may remove a tombstone that was never copied.
 func tombstoneFindings(s mirrorcall.Status) (found []occurrence) {
 	window := s.Exposure()
-	if s.Controller != nil {
-		window = max(window, s.Controller.Widest)
-	}
 	for _, t := range s.Topics {
 		kept, compacts := mirrorcall.TombstonesKept(t.Settings)
 		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {

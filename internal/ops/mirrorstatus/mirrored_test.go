@@ -101,7 +101,6 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"warning left-out", changes{standby(0, 0), func(s *mirrorcall.Status) { s.Listed = 1 }}},
 		{"", changes{standby(time.Minute, time.Hour), compacted}},
 		{"warning tombstones", changes{standby(3*time.Minute, time.Hour), compacted}},
-		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *mirrorcall.Status) { s.Controller.Widest = time.Hour }}},
 		{"warning tombstones", changes{standby(time.Minute, time.Hour), compacted, func(s *mirrorcall.Status) {
 			s.Topics[0].Settings["delete.retention.ms"] = "a day"
 		}}},

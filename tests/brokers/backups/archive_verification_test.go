@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/archivestatus"
@@ -133,50 +132,6 @@ func TestSound_APointThatVerifyCannotReadIsDamagedAtOnce(t *testing.T) {
 		if got := v.Verdicts(); got != "sssd" {
 			t.Errorf("the points are %s", got)
 		}
-	})
-}
-
-func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		v := fixture.NewArchiveCluster(t, 1)
-		v.Brokers[0].Level = meta.LevelSound - 1
-		v.Start()
-		v.Call(archivecall.Call{Kind: archivecall.Init})
-		v.Topic("orders", 1)
-		v.Produce(v.Admin, "orders", 0, 0, 3)
-		bad := v.Point().Point
-		corruptions["failing"](v, v.Stored(".chunk")[0])
-		damageOf(v, bad)
-		v.WantRestored("orders", v.Point().Point, v.Records("orders"))
-		setForAll(v, config.ArchiveHistoryKey, "0")
-		v.Await("the damaged point expires", func() bool { return len(v.Points()) == 1 })
-		if proof := v.Points()[0].Health; proof != nil || v.State().Reading != nil {
-			t.Errorf("it claims to have read %+v", proof)
-		}
-	})
-}
-
-func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		v := fixture.NewArchiveCluster(t, 1)
-		v.Brokers[0].Level = meta.LevelSound - 1
-		v.Start()
-		v.Call(archivecall.Call{Kind: archivecall.Init})
-		v.Topic("orders", 1)
-		for n := range 5 {
-			v.Produce(v.Admin, "orders", 0, n, n+1)
-			v.Point()
-		}
-		v.StopAll()
-		v.Brokers[0].Level, v.Brokers[0].Settings = meta.FeatureLevelMax,
-			[]config.Setting{brokertest.Setting(config.ArchiveReadRequestsKey, "1")}
-		v.StartAll()
-		v.Await("the upgrade is finalised", func() bool { return v.Finalize(v.Admin) == "" })
-		v.Await("a point is sound", func() bool { return v.ReadBack().Verified != "" })
-		if got := v.Verdicts(); !strings.HasPrefix(got, "uuu") || !strings.HasSuffix(got, "s") {
-			t.Errorf("the points are %s", got)
-		}
-		v.Await("all are sound", func() bool { return strings.Trim(v.Verdicts(), "s") == "" })
 	})
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/vfs"
@@ -214,7 +213,7 @@ func TestRestoreSchemas_DamageIsFoundAndMended(t *testing.T) {
 	})
 }
 
-func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
+func TestRestoreSchemas_CannotBeExcluded(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v, u := fixture.StartSchemaArchive(t)
 		u.Register("orders-value", fixture.AvroRecord("Order"))
@@ -223,11 +222,6 @@ func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
 		if err != nil || !errors.Is(got[0].Err, kerr.PolicyViolation) {
 			t.Errorf("archive.enable=false: %v, %v", got, err)
 		}
-		v.Point()
-		old := fixture.NewOnStore(t, v.Store, 1)
-		old.Brokers[0].Level = meta.LevelSchemas - 1
-		old.Start()
-		wantNotBegun(old, fixture.RestoreAs("orders", "orders", ""), "holdfast cluster upgrade")
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -371,23 +370,18 @@ func TestMirror_WaitsForNamedGroups(t *testing.T) {
 	})
 }
 
-func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
-	for want, prepare := range map[string]func(*fixture.TxnCluster){
-		"needs the ALTER permission": func(f *fixture.TxnCluster) { f.Settings = f.Settings[:len(f.Settings)-1] },
-		"feature level":              func(f *fixture.TxnCluster) { f.Brokers[0].Level = meta.LevelMirrors - 1 },
-	} {
-		brokertest.Bubble(t, func(t *testing.T) {
-			s := fixture.NewSites(t, 1, 1)
-			prepare(s.Target)
-			s.Source.Start()
-			s.Target.Start()
-			s.Topic("orders", 1)
-			_, err := s.Try(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}})
-			if !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("%v, want %q", err, want)
-			}
-		})
-	}
+func TestMirror_NeedsAnAdministrator(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s := fixture.NewSites(t, 1, 1)
+		s.Target.Settings = s.Target.Settings[:len(s.Target.Settings)-1]
+		s.Source.Start()
+		s.Target.Start()
+		s.Topic("orders", 1)
+		_, err := s.Try(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}})
+		if want := "needs the ALTER permission"; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	})
 }
 
 // The source accepts connections but never responds.

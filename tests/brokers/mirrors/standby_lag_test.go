@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -184,21 +183,6 @@ func TestWindow_NamesEveryGroupThatIsLeftOut(t *testing.T) {
 		if s.WantPromoted(fixture.Forced); len(s.Status().Omitted) != groups {
 			t.Error("the fail-over has forgotten them")
 		}
-	})
-}
-
-func TestWindow_IsUnknownBelowItsLevelToo(t *testing.T) {
-	brokertest.Bubble(t, func(t *testing.T) {
-		s := fixture.NewSites(t, 1, 1)
-		s.Target.Brokers[0].Level = meta.LevelCutover - 1
-		s.Source.Start()
-		s.Target.Start()
-		guardOrders(s).MustAdmin(kadm.NewClient(s.Target.Admin).DeleteTopic(t.Context(), "orders"))
-		if window := s.Status().Window; window != mirrorcall.Never {
-			t.Errorf("the loss window is %v without the topic", window)
-		}
-		awaitWindow(s)
-		wantEqual(s, "orders", 10)
 	})
 }
 
