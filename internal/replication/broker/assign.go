@@ -103,12 +103,6 @@ func (a *assigner) advance(alsoLocked func()) {
 		alsoLocked()
 	}
 	b.mu.Unlock()
-	if image.FeatureLevel() >= meta.LevelReplacement {
-		b.o.Dir.AllowReplacing()
-	}
-	if image.FeatureLevel() >= meta.LevelChecksums {
-		b.o.Dir.AllowChecksums()
-	}
 	if due.all {
 		b.resettle(image)
 	}

@@ -162,7 +162,6 @@ type Broker struct {
 	spareKick, joiningKick chan struct{}
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
-	compacts atomic.Bool  // see Compacts
 	strays   atomic.Pointer[strayScan]
 	kick     chan struct{}
 	isolated atomic.Bool // see Isolate
@@ -258,9 +257,6 @@ func New(o Options) *Broker {
 
 // Settings are the broker's settings as they are now, dynamic ones included.
 func (b *Broker) Settings() *config.Broker { return b.settings.Load() }
-
-// Compacts reports whether the feature level allows topics to be compacted.
-func (b *Broker) Compacts() bool { return b.compacts.Load() }
 
 // ByName finds a partition by its topic's name. A deleted topic has none.
 func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/permit"
@@ -88,13 +87,10 @@ func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmatio
 // neededToDelete returns the metadata offset that this broker must have applied before it deletes data. That is
 // usually the committed offset, because deleting a topic pauses its retention without changing a setting.
 //
-// The offset of the newest settings change is enough below meta.LevelUndelete, and when the disk is full. A full
+// The offset of the newest settings change is enough when the disk is full. A full
 // disk may be unable to store more metadata, and deleted topics are not protected on a full disk anyway.
 func (c Confirmer) neededToDelete(offsets controller.Confirmation) kafka.Offset {
-	c.b.mu.Lock()
-	image := c.b.mu.last
-	c.b.mu.Unlock()
-	if image != nil && image.FeatureLevel() < meta.LevelUndelete || c.b.o.Dir.Full() {
+	if c.b.o.Dir.Full() {
 		return offsets.Settings
 	}
 	return offsets.Committed

@@ -106,7 +106,7 @@ func (b *Broker) Offline() map[kafka.TopicIDPartition]error {
 func (b *Broker) untold() controller.ReportLost {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mu.damaged.Report(b.mu.begun)
+	return b.mu.damaged.Report()
 }
 
 // IsWhole reports whether every log that belongs here is open, and the controller knows of

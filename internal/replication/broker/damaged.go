@@ -163,13 +163,10 @@ func (s DamagedReplicas) MayNotLead(id kafka.TopicIDPartition, state meta.Partit
 // Report builds the command that reports damaged replicas to the controller. It includes unreported losses, and
 // unopenable logs on which the controller can act with the current metadata. The caller fills in the broker id and
 // epoch.
-func (s DamagedReplicas) Report(image *meta.Image) (report controller.ReportLost) {
-	// Below this feature level, the controller may run a version that does not understand reports of unopenable
-	// logs.
-	known := image != nil && image.FeatureLevel() >= meta.LevelRoles
+func (s DamagedReplicas) Report() (report controller.ReportLost) {
 	for id, d := range s {
 		switch {
-		case !d.mustReport, d.reported, d.closed && !known:
+		case !d.mustReport, d.reported:
 		case d.closed:
 			report.Damaged = append(report.Damaged, d.replica(id))
 		case d.short != nil:

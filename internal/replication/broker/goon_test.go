@@ -2,23 +2,19 @@ package broker_test
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 )
 
-// TestGoOn_WaitsForOlderBrokers: a broker of an older version that mends its copy with a gap
-// serves nothing behind it. What is missing is said all the same.
-func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
+// Records are given up only after every follower has said that it lacks them. What is missing is said all the same.
+func TestGoOn_WaitsForTheFollowers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := closedRigAt(t, meta.LevelReleased)
-		r.registerAt(2, meta.LevelReleased)
+		r := closedRig(t)
 		r.open()
 		defer r.close()
 		id := settled(r)
@@ -34,20 +30,6 @@ func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
 		if err != nil || missing == "" {
 			t.Fatalf("missing: %q, %v", missing, err)
 		}
-		if _, err := goOn(true); !errors.Is(err, kafka.ErrUnsupportedVersion) || !strings.Contains(err.Error(),
-			"broker 2 runs one: upgrade first") {
-			t.Errorf("beside an older broker: %v", err)
-		}
-		if again, err := goOn(false); err != nil || again != missing {
-			t.Errorf("missing afterwards: %q, %v, want %q", again, err, missing)
-		}
-		r.register(2)
-		r.heartbeat(1, 2, 3)
-		if _, err := goOn(true); !errors.Is(err, kafka.ErrUnsupportedVersion) || !strings.Contains(err.Error(),
-			"run `holdfast cluster upgrade` first") {
-			t.Errorf("before the upgrade is finalised: %v", err)
-		}
-		r.finalize()
 		if _, err := goOn(true); err == nil || !strings.Contains(err.Error(), "it may exist") {
 			t.Errorf("while the followers do not answer: %v", err)
 		}
@@ -61,7 +43,7 @@ func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
 			return nil, kafka.ErrKafkaStorageError
 		})
 		if got, err := goOn(true); err != nil || !strings.HasPrefix(missing, got+" (") {
-			t.Errorf("once the upgrade is finalised: %q, %v", got, err)
+			t.Errorf("once the followers lack them too: %q, %v", got, err)
 		}
 	})
 }

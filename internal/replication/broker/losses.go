@@ -14,12 +14,11 @@ import (
 // the cluster metadata. In the opposite order, a crash between the two steps would leave missing records
 // unexplained.
 
-// shortCopy returns the loss of a partition's only replica. It returns nil if nothing is missing, if there are
-// other replicas, or if the feature level has no loss ledger. The flag `cached` means that the end of the log may
-// have been lost with the page cache.
-func shortCopy(p *partition.Partition, state meta.Partition, image *meta.Image, cached bool) *controller.ShortReplica {
+// shortCopy returns the loss of a partition's only replica. It returns nil if nothing is missing, or if there are
+// other replicas. The flag `cached` means that the end of the log may have been lost with the page cache.
+func shortCopy(p *partition.Partition, state meta.Partition, cached bool) *controller.ShortReplica {
 	high, lost := p.Lost()
-	if len(state.Replicas) > 1 || image.FeatureLevel() < meta.LevelDeletion || !lost && !cached {
+	if len(state.Replicas) > 1 || !lost && !cached {
 		return nil
 	}
 	// The stored high watermark covers only fsynced records, so a log that ends below it has lost more than the
@@ -37,8 +36,8 @@ func (s DamagedReplicas) NoteOpenedShort(c *controller.ShortReplica) {
 
 // noteShort checks whether a newly opened log is the partition's only replica and has lost records. If so,
 // noteShort logs the loss and schedules a report to the controller.
-func (b *Broker) noteShort(p *partition.Partition, state meta.Partition, image *meta.Image) {
-	c := shortCopy(p, state, image, b.o.Dir.MayLack(p.ID()))
+func (b *Broker) noteShort(p *partition.Partition, state meta.Partition) {
+	c := shortCopy(p, state, b.o.Dir.MayLack(p.ID()))
 	if c == nil || b.o.Controller == nil {
 		return
 	}

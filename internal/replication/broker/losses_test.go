@@ -71,25 +71,12 @@ func TestLosses_AShortCopyIsNotLedBeforeTheLedgerHasIt(t *testing.T) {
 		state, before := r.state(id), r.controller.Image()
 		damages.NoteOpenedShort(&controller.ShortReplica{ID: id, Missing: controller.Span{From: 2, To: 9}})
 		untold := damages.MayNotLead(id, state, before)
-		report := damages.Report(before)
+		report := damages.Report()
 		report.Broker, report.Epoch = self, r.controller.epochOf(self)
 		damages.NoteReported(report, r.must(report).Offset)
 		unapplied, applied := damages.MayNotLead(id, state, before), damages.MayNotLead(id, state, r.controller.Image())
 		if !untold || !unapplied || applied {
 			t.Errorf("it may not lead: untold %v, told %v, applied %v", untold, unapplied, applied)
-		}
-	})
-}
-
-func TestLosses_WithoutALedgerTheOnlyCopyGoesOn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := closedRigAt(t, meta.LevelCompaction)
-		r.open()
-		id := shortened(r)
-		r.open()
-		defer r.close()
-		if told := r.controller.reports(); len(told) > 0 || !r.partition(id).Offsets().Leading {
-			t.Errorf("told %+v; %+v", told, r.partition(id).Offsets())
 		}
 	})
 }

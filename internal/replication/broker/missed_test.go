@@ -104,7 +104,7 @@ func TestTold_OnlyOfWhatWasReported(t *testing.T) {
 	damages := broker.DamagedReplicas{}
 	damages.NoteOpened(id, meta.Partition{PartitionRecord: &meta.PartitionRecord{}}, &broker.LostError{HighWatermark: 5, End: 1})
 	damages.NoteReported(controller.ReportLost{Damaged: []controller.DamagedReplica{{ID: id}}}, 7)
-	if report := damages.Report(nil); len(report.Replicas) != 1 {
+	if report := damages.Report(); len(report.Replicas) != 1 {
 		t.Errorf("expected that the loss is still to be reported, got %+v", report)
 	}
 }

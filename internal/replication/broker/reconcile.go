@@ -167,8 +167,6 @@ func (b *Broker) reconcile(ctx context.Context) {
 		}
 	}
 	b.assigner.await()
-	// Not before: an operator who keeps a topic's history changes its policy, and then the level.
-	b.compacts.Store(image.FeatureLevel() >= meta.LevelCompaction)
 	b.noteCached(openings)
 	b.deleteAll(ctx, removed, c.deleted)
 	b.dropAll(ctx, next.clone(), image, c.dropped)
@@ -425,7 +423,7 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 	p := partition.New(options)
 	p.SetName(nameOf(o.topic))
 	b.noteOpened(p, state)
-	b.noteShort(p, state, o.image)
+	b.noteShort(p, state)
 	return p
 }
 

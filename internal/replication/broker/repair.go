@@ -23,8 +23,6 @@ type (
 	Decision = repair.Decision
 	// ElsewhereError is the error of GoOn when other replicas may still have the records.
 	ElsewhereError = repair.ElsewhereError
-	// OlderBrokersError is the error of GoOn when the feature level does not allow gaps in a log.
-	OlderBrokersError = repair.OlderBrokersError
 )
 
 // ErrNothingMissing is the error of GoOn when no record of the partition is known to be lost.

@@ -2,35 +2,14 @@ package broker_test
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/storage/log"
 )
-
-// No segment may be replaced before the feature level is raised, because the previous broker version could not open
-// such a log after a downgrade.
-func TestReplacing_WaitsForTheOperator(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := closedRigAt(t, meta.LevelSecurity)
-		r.open()
-		defer r.close()
-		l := r.partition(r.create("orders", "1", self)).Log()
-		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrNotYet) {
-			t.Errorf("before: %v", err)
-		}
-		r.finalize()
-		if _, err := l.Rewrite(0, 1); !errors.Is(err, log.ErrChanged) { // the segment does not exist
-			t.Errorf("afterwards: %v", err)
-		}
-	})
-}
 
 // The other replica has already compacted away the batch that is corrupt locally. The repair must rebuild the
 // segment from that replica's batches.

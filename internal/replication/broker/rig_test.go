@@ -65,14 +65,9 @@ func newRig(t *testing.T) *rig {
 // closedRig is a cluster that no broker has come into yet.
 func closedRig(t testing.TB) *rig {
 	t.Helper()
-	return closedRigAt(t, meta.FeatureLevelMax)
-}
-
-func closedRigAt(t testing.TB, level meta.FeatureLevel) *rig {
-	t.Helper()
 	r := &rig{t: t, ground: env.NewTest(1), followers: &followers{following: map[kafka.TopicIDPartition]kafka.BrokerID{}}}
 	r.controller = &memController{t: t, image: meta.Empty(), config: config.Default()}
-	r.controller.apply(controller.Found(kafka.ClusterID{1}, level))
+	r.controller.apply(controller.Found(kafka.ClusterID{1}, meta.FeatureLevelMax))
 	return r
 }
 
@@ -90,7 +85,7 @@ func (r *rig) open() {
 		}
 	}
 	for _, b := range r.controller.Image().Brokers() {
-		if b.ID != self && r.controller.Image().FeatureLevel() >= meta.LevelDeletion {
+		if b.ID != self {
 			r.must(controller.StateDefaults{Broker: b.ID, Epoch: b.Epoch})
 		}
 	}
@@ -131,25 +126,14 @@ func (r *rig) close() {
 // register makes another incarnation of a broker known. It is fenced.
 func (r *rig) register(id kafka.BrokerID) {
 	r.t.Helper()
-	r.registerAt(id, meta.FeatureLevelMax)
-}
-
-// registerAt is register for a program that knows no newer feature level.
-func (r *rig) registerAt(id kafka.BrokerID, level meta.FeatureLevel) {
-	r.t.Helper()
 	r.controller.starts++
 	directory := kafka.DirectoryID{byte(id)}
 	if id == self {
 		directory = r.dir.Identity().DirectoryID
 	}
 	r.must(controller.RegisterBroker{ID: id, Incarnation: kafka.UUID{byte(id), byte(r.controller.starts)}, Starts: r.controller.starts,
-		Directories: []kafka.DirectoryID{directory}, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "host", Port: 9092}}, PreviousEpoch: -1, Features: level})
-}
-
-// finalize brings the newest feature level into force.
-func (r *rig) finalize() {
-	r.t.Helper()
-	r.must(controller.FinalizeLevel{Level: meta.FeatureLevelMax})
+		Directories: []kafka.DirectoryID{directory}, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "host", Port: 9092}},
+		PreviousEpoch: -1, Features: meta.FeatureLevelMax})
 }
 
 // heartbeat tells that the brokers are alive and have caught up.

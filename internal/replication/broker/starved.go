@@ -38,14 +38,9 @@ func (b *Broker) noteClosed(id kafka.TopicIDPartition, state meta.Partition, err
 		return
 	}
 	b.mu.Lock()
-	known := b.mu.begun != nil && b.mu.begun.FeatureLevel() >= meta.LevelRemade // else the controller may be an older one
-	if known {
-		b.mu.closed[id] = struct{}{}
-	}
+	b.mu.closed[id] = struct{}{}
 	b.mu.Unlock()
-	if known {
-		b.proposals.poke() // the same goroutine tells
-	}
+	b.proposals.poke() // the same goroutine tells
 }
 
 // leaveISRs asks the controller to take such replicas out of the in-sync ones. What fails is

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -68,8 +67,7 @@ func (b *Broker) reportTails(ctx context.Context) error {
 	b.mu.Lock()
 	image := b.mu.last
 	b.mu.Unlock()
-	if image == nil || image.FeatureLevel() < meta.LevelKeepsKnown {
-		tails.ForgetRemoved()
+	if image == nil {
 		return nil
 	}
 	list = list[:min(len(list), maxTailsPerReport)]

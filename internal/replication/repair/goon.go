@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
@@ -31,12 +30,7 @@ func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision
 	case state.Leader != b.o.Self:
 		return "", kafka.ErrNotLeaderOrFollower
 	}
-	if do {
-		if err := everyoneKnowsGaps(image); err != nil {
-			return "", err
-		}
-	}
-	g, reason := &lossRecorder{repairer: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
+	g, reason := &lossRecorder{repairer: b, id: id, Decision: decision}, decision.Reason
 	g.tier = tierOf(image, id)
 	p, _ := b.host.ByID(id.TopicID, id.Partition)
 	if p != nil {
@@ -89,43 +83,6 @@ func askToDecide(missing string, undecided error, do bool) (string, error) {
 	}
 	return missing + "; " + undecided.Error(), nil
 }
-
-// everyoneKnowsGaps refuses to put gaps in the place of records while an older program may
-// copy them. One that mends its own copy with a gap keeps the checksums of what was there: it
-// serves nothing from there on when it leads, and neither does a newer program after it.
-func everyoneKnowsGaps(image *meta.Image) error {
-	if image.FeatureLevel() >= meta.LevelRemade {
-		return nil
-	}
-	var older []string
-	for _, b := range image.Brokers() {
-		if b.FeatureLevel() < meta.LevelRemade {
-			older = append(older, fmt.Sprint(b.ID))
-		}
-	}
-	return &OlderBrokersError{Brokers: older}
-}
-
-// OlderBrokersError says that an older version could not serve what comes after a gap, and who
-// runs one. Where nobody does, one may still take over, until the upgrade is finalised.
-type OlderBrokersError struct{ Brokers []string }
-
-func (e *OlderBrokersError) Error() string {
-	const why = "nothing was changed: an older version cannot serve the records after the lost ones"
-	switch len(e.Brokers) {
-	case 0:
-		return why + ", and the way back to it is open until the upgrade is finalised: run `holdfast cluster upgrade` first"
-	case 1:
-		return why + ", and broker " + e.Brokers[0] + " runs one: " + upgradeFirst
-	}
-	return why + ", and brokers " + strings.Join(e.Brokers, ", ") + " run one: " + upgradeFirst
-}
-
-const upgradeFirst = "upgrade first, or remove a broker that will not come back with `holdfast cluster unregister`; " +
-	"then run `holdfast cluster upgrade`"
-
-// Unwrap is the code for clients.
-func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 
 // giveUp puts gaps in the place of corrupt records that no replica has. One that does not
 // answer may have them.

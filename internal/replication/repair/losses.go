@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -27,18 +26,16 @@ type Decision struct {
 type lossRecorder struct {
 	repairer *Repairer
 	id       kafka.TopicIDPartition
-	level    meta.FeatureLevel
 	Decision
 	recorded log.Losses
 	tier     log.Tier
 }
 
-// covers reports whether the offsets may be dropped, which requires that they are in the loss ledger or that the
-// feature level has no ledger. Offsets that the store has are not lost.
+// covers reports whether the offsets may be dropped, which requires that they are in the loss ledger. Offsets
+// that the store has are not lost.
 func (g *lossRecorder) covers(x log.Lost) bool {
 	x.From = max(x.From, g.tier.Below)
-	return g.level < meta.LevelDeletion || x.To <= g.tier.Below ||
-		slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
+	return x.To <= g.tier.Below || slices.ContainsFunc(g.recorded, func(n log.Lost) bool { return n.From <= x.From && x.To <= n.To })
 }
 
 // commit writes to the loss ledger those ranges of `lost` that are not recorded yet, and then notifies the group
@@ -52,7 +49,7 @@ func (g *lossRecorder) commit(ctx context.Context, lost log.Losses) error {
 	for _, x := range news {
 		command.Missing = append(command.Missing, controller.Span{From: x.From, To: x.To})
 	}
-	if _, err := g.repairer.o.Controller.Submit(ctx, controller.WithPrincipal(command, g.By, g.level)); err != nil {
+	if _, err := g.repairer.o.Controller.Submit(ctx, controller.WithPrincipal(command, g.By)); err != nil {
 		return fmt.Errorf("%s were not given up, because the loss ledger could not be written: %w", news, err)
 	}
 	g.recorded = append(g.recorded, news...)
@@ -61,11 +58,10 @@ func (g *lossRecorder) commit(ctx context.Context, lost log.Losses) error {
 }
 
 // notifyGroups reports lost offsets to the group coordinators, and must run before a consumer can read past those
-// offsets. Nothing is sent below meta.LevelReach, because an older coordinator would mistake the report for a new
-// log start offset.
+// offsets.
 func (g *lossRecorder) notifyGroups(lost log.Losses) {
 	l := g.repairer.o.Listener
-	if l == nil || g.level < meta.LevelReach || !l.Listens() {
+	if l == nil || !l.Listens() {
 		return
 	}
 	for _, x := range lost {

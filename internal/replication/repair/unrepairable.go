@@ -65,8 +65,8 @@ func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id ka
 		// The error is not wrapped, so that its Kafka error code does not become the reply to the operator's
 		// request.
 		if err != nil {
-			return fmt.Errorf("offset %d is not given up, since it may exist: broker %d does not say that it lacks it (%s). Try again, "+
-				"and upgrade that broker if it is older. If it never will, save its records with `holdfast log dump`, stop it, "+
+			return fmt.Errorf("offset %d is not given up, since it may exist: broker %d does not say that it lacks it (%s). Try again. "+
+				"If it never will, save its records with `holdfast log dump`, stop it, "+
 				"and add --without %[2]d", at, replica, err.Error())
 		}
 		if next <= at {
