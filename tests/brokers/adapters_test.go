@@ -99,14 +99,14 @@ func (b *box) start(ctx context.Context) error {
 	f, c := b.f, b.f.withBrokers()
 	c.Secret, c.SecretFile, c.Settings, c.Mounts, c.AdminListeners, c.Faults = f.secret, f.shared, f.extra, f.mounts, f.doors, f.faults
 	view := brokertest.Broker{Cluster: c, ID: b.id, Host: b.host, Env: b.ground, DNS: b.dns, Alone: b.alone, Roles: b.role, Log: b.said,
-		Settings: b.extra, Advertised: b.gate, Level: b.level}
+		Settings: b.extra, Advertised: b.gate}
 	err := view.Start(ctx)
 	b.node = view.Node
 	return err
 }
 
 func (r *rig) start() error {
-	view := brokertest.Standalone{Env: r.ground, Settings: r.flags, Faults: r.faults, Level: r.level}
+	view := brokertest.Standalone{Env: r.ground, Settings: r.flags, Faults: r.faults}
 	err := view.Start()
 	r.node = view.Node
 	return err

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
@@ -46,8 +45,6 @@ type box struct {
 	said   *journal // what it logs; nil: nobody wants to know
 	extra  []config.Setting
 	gate   string // advertised instead of its own address; empty: that
-	// level is the newest feature level that its version knows; 0: all.
-	level meta.FeatureLevel
 }
 
 func newFlock(t *testing.T, seed uint64, n int, extra ...string) *flock {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
@@ -27,8 +26,6 @@ type rig struct {
 	node   *node.Node
 	flags  []config.Setting
 	faults string // planted ones, in a build with the tag "faults"
-	// level is the newest feature level that its version knows; 0: all.
-	level meta.FeatureLevel
 }
 
 // newRig makes a ground whose disk takes its time, so that crashes find

@@ -78,7 +78,7 @@ func FaultyBinary(tb testing.TB) string {
 	return mustBuild(tb, "./cmd/holdfast", "faults")
 }
 
-// The versions that clusters run when they meet the one under test: the first release, and the last.
+// The first release, and the last. Only the last one can run in a cluster with the version under test.
 const (
 	FirstRelease = "7f1e9ce200ad1ccc44aee6df16bc32498bc1adc3" // 0.1.0
 	LastRelease  = "5dd1c79deed5c4673594af8eb690a884a6f6fdb8" // 0.7.0
@@ -87,32 +87,8 @@ const (
 // BeforeReleases is a build without a version number, the last one whose newest feature level is 3.
 const BeforeReleases = "187405bf8be17b243a878b2c6ee8cc4f131f4a3a"
 
-// BeforePushes is the last version whose followers only fetch.
-const BeforePushes = "d21f37bb52a66fbe0350bdcd768dcdea4ce14726"
-
-// BeforeMoves is the last version whose newest feature level is 10.
-const BeforeMoves = "4a8ff47e3e8a51aa8f9556c8dc91d56093ffa3ed"
-
-// BeforeDemotion is release 0.2.0, whose newest feature level is 12.
-const BeforeDemotion = "0750abd0d762ba219ab026024aa12aa411398555"
-
-// BeforeDates is the last version whose newest feature level is 13.
-const BeforeDates = "25bccde0f247fdcdf37fc86ade3bf30f33f73c7e"
-
 // releases lets one test of this process build a release, while the others wait for it.
 var releases sync.Mutex
-
-// BeforeLinks is the last version whose newest feature level is 18.
-const BeforeLinks = "cd066f16d2ded83f7775fbd79e466134b64e8ffe"
-
-// SchemasRelease is release 0.3.0, whose newest feature level is 24.
-const SchemasRelease = "9338e7ac91b98e015617e10a5f1945b2eb308935"
-
-// TieringRelease is release 0.4.0, whose newest feature level is 28.
-const TieringRelease = "d3d4a66225a5e385ca2fe6943aa9a0b0b850eea1"
-
-// BeforeBrokerTLS is release 0.5.0, whose newest feature level is 28. Its brokers encrypt only with the legacy channel.
-const BeforeBrokerTLS = "d6b04590524ad0267ef2658482547bc2d904de88"
 
 // SchemaChecksRelease is release 0.6.0, whose newest feature level is 32.
 const SchemaChecksRelease = "8164b78b3d6a74818392d4b3a0cb28e0449f0c56"
