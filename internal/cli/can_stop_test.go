@@ -14,7 +14,7 @@ import (
 func TestCanStop(t *testing.T) {
 	t.Parallel()
 	same := config.Setting{Key: "log.retention.hours", Value: "1"}
-	c := startTrio(t, 0, same, same, same)
+	c := startTrio(t, same, same, same)
 	ask := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", c.addresses[0])...) }
 	ask("topic create orders -p 3 -r 3").want(t, 0)
 	ask("cluster can-stop 2 --wait 5m").want(t, 0, "yes: broker 2 can be stopped now", "headroom: 0 more may fail")
@@ -38,7 +38,7 @@ func TestCanStop(t *testing.T) {
 func TestCanStop_Rack(t *testing.T) {
 	t.Parallel()
 	inA, inB := config.Setting{Key: "broker.rack", Value: "a"}, config.Setting{Key: "broker.rack", Value: "1"}
-	c := startTrio(t, 0, inA, inA, inB)
+	c := startTrio(t, inA, inA, inB)
 	ask := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", c.addresses[0])...) }
 	ask("cluster can-stop --rack 1 --wait 5m").want(t, 0, "yes: broker 3 can be stopped now")
 	ask("cluster can-stop --rack a").want(t, 10, "NO: do not stop brokers 1, 2 together now")

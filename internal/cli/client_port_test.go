@@ -19,7 +19,7 @@ import (
 // with `other`, a status or an error.
 func reporting(other any) *statusCluster {
 	well := report.BrokerStatus{Checks: []report.CheckStatus{{Name: "serving", OK: true}},
-		Members: []report.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 9}}}
+		Members: []report.Member{{ID: 0, Broker: true}, {ID: 7, Address: "c:1", MayVote: true, Level: 34}}}
 	s := &statusCluster{status: well, voters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 0, LogEndOffset: 9}}}
 	s.onPort = func(q *kmsg.DescribeClusterRequest, out *kmsg.DescribeClusterResponse) {
 		route, member := "", int32(0)
@@ -45,8 +45,7 @@ func reporting(other any) *statusCluster {
 	return s
 }
 
-// The health check needs a status from every member, even one that clients cannot reach. Only a member on an older
-// version may fail to report.
+// The health check needs a status from every member, even one that clients cannot reach.
 func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 	t.Parallel()
 	says := func(id kafka.BrokerID, c report.CheckStatus) report.BrokerStatus {
@@ -63,7 +62,7 @@ func TestHealth_EveryMemberAnswersForItself(t *testing.T) {
 		{says(0, serves), 10, "- controller 7 has not reported its state: broker 0 answers in its place"},
 		{struct{}{}, 10, "- controller 7 has not reported its state"},
 		{kerr.RequestTimedOut, 10, "- controller 7 has not reported its state: its report failed"},
-		{kerr.UnsupportedVersion, 0, "! the state of controller 7 is unknown: it runs an older version"},
+		{kerr.UnsupportedVersion, 10, "- controller 7 has not reported its state: it runs an older version"},
 	} {
 		hf(t, "", "cluster", "health", "-b", reporting(x.other).start(t)).want(t, x.code, x.want)
 	}

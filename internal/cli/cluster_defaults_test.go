@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/tests/harness/brokertest"
@@ -26,15 +25,15 @@ type trio struct {
 	nodes     [3]*node.Node
 }
 
-// startTrio starts a new cluster at feature level `level`. Only the last broker is limited to that level.
-func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *trio {
+// startTrio starts a new cluster.
+func startTrio(t *testing.T, lines ...config.Setting) *trio {
 	c := &trio{t: t, dir: t.TempDir(), lines: lines, addresses: []string{freeAddress(), freeAddress(), freeAddress()}}
 	if err := os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var all sync.WaitGroup
-	for i, knows := range []meta.FeatureLevel{0, 0, level} {
-		all.Go(func() { c.start(i, knows) })
+	for i := range c.nodes {
+		all.Go(func() { c.start(i) })
 	}
 	all.Wait()
 	t.Cleanup(func() {
@@ -48,7 +47,7 @@ func startTrio(t *testing.T, level meta.FeatureLevel, lines ...config.Setting) *
 	return c
 }
 
-func (c *trio) start(i int, knows meta.FeatureLevel) {
+func (c *trio) start(i int) {
 	sources := config.Sources{Hostname: "broker", File: c.lines[i : i+1], Flags: []config.Setting{
 		{Key: "node.id", Value: fmt.Sprint(i + 1)}, {Key: "listeners", Value: "PLAINTEXT://" + c.addresses[i]}, {Key: "admin.listen"},
 		{Key: "bootstrap", Value: strings.Join(c.addresses, ",")}, {Key: "broker.secret.file", Value: filepath.Join(c.dir, "secret")}}}
@@ -56,7 +55,7 @@ func (c *trio) start(i int, knows meta.FeatureLevel) {
 	defer cancel()
 	var err error
 	c.nodes[i], err = flock.Start(ctx, sources,
-		node.Options{Env: brokertest.HalfFullEnv(), DataDir: filepath.Join(c.dir, fmt.Sprint(i)), Level: knows})
+		node.Options{Env: brokertest.HalfFullEnv(), DataDir: filepath.Join(c.dir, fmt.Sprint(i))})
 	if err != nil {
 		c.t.Error(err)
 	}
@@ -93,18 +92,15 @@ func (c *trio) await(line string, parts ...string) {
 	}
 }
 
-func TestDefaults_AnUpgradeNamesWhatDiffersAndWhatItStores(t *testing.T) {
-	c := startTrio(t, meta.LevelCompaction, config.Setting{Key: "log.retention.hours", Value: "1"},
+func TestDefaults_TheSafestOfTheFilesIsInForce(t *testing.T) {
+	c := startTrio(t, config.Setting{Key: "log.retention.hours", Value: "1"},
 		config.Setting{Key: "log.retention.ms", Value: "-1"}, config.Setting{Key: "log.retention.bytes", Value: "5"})
 	const differs = "log.retention.ms differs: 3600000 on broker 1; -1 on broker 2; 604800000 on broker 3. "
-	c.await("cluster health", differs+"Each broker goes by its own", "log.retention.bytes differs: -1 on brokers 1, 2; 5 on broker 3")
-	c.await("upgrade-check", differs)
+	c.await("cluster health", differs+"In force is -1, as on broker 2")
+	c.await("cluster health -O json", "log.retention.bytes differs: -1 on brokers 1, 2; 5 on broker 3")
 	c.stop(2, forever)
 	c.await("cluster config get log.retention.ms", "broker 3 is not running")
-	c.start(2, 0)
-	c.await("cluster upgrade --dry-run", "- log.retention.ms: -1", "- log.retention.bytes: -1", "- log.cleanup.policy: delete")
-	c.await("cluster upgrade --yes", fmt.Sprint("the cluster uses feature level ", meta.FeatureLevelMax))
-	c.await("cluster health", differs+"In force is -1, as on broker 2")
+	c.start(2)
 	c.await("cluster config get log.retention.ms", "-1", "all")
 	c.await("cluster config get log.retention.hours", "log.retention.ms=-1 (the safest of the files")
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/tests/harness/brokertest"
 )
@@ -16,9 +15,9 @@ import (
 const anyDisk = "move.disk.max.percent=98"
 
 // startFilled starts brokers with the topic orders: ten partitions of three replicas, and a record in each.
-func startFilled(t *testing.T, brokers int, level meta.FeatureLevel) cliCluster {
+func startFilled(t *testing.T, brokers int) cliCluster {
 	t.Helper()
-	p := startCluster(t, brokertest.LoopbackOptions{Brokers: brokers, Level: level, Set: []string{anyDisk}})
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: brokers, Set: []string{anyDisk}})
 	p.run("topic create orders -p 10 -r 3").want(t, 0)
 	p.settle()
 	for i := range 10 {
@@ -62,7 +61,7 @@ func (p cliCluster) awaitSays(line, text string) {
 // The test shrinks a cluster from five brokers to three, by decommissioning one running broker and one dead broker.
 func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	t.Parallel()
-	p := startFilled(t, 5, 0)
+	p := startFilled(t, 5)
 	p.run("cluster drain 3 4 5 --yes").want(t, 1, "has 3 replicas, and only 2 brokers would stay", "Nothing has moved")
 	p.run("cluster drain 5 --dry-run").want(t, 0, "6 -> 0")
 	if n := p.replicas()[5]; n != 6 {
@@ -99,24 +98,14 @@ func TestGrow_DrainBalanceDecommission(t *testing.T) {
 	p.wantAllRecords()
 }
 
-// Below the feature level for managed reassignments, the decommission command reassigns replicas itself. `topic
-// move` and `topic elect` work at any level.
-func TestGrow_BelowTheLevel(t *testing.T) {
+func TestGrow_MoveAndElectByHand(t *testing.T) {
 	t.Parallel()
-	p := startFilled(t, 4, meta.LevelMoves-1)
-	p.run("cluster controllers --set 1,2,4").want(t, 0)
-	p.run("cluster controllers --set auto").want(t, 0)
+	p := startFilled(t, 4)
+	p.run("topic move orders -p 0 --to 2,1,4 --wait 5m").want(t, 0)
 	p.settle()
-	p.run("cluster drain 4 --yes").want(t, 1, "needs feature level 11")
-	p.run("cluster decommission 4 9").want(t, 1, "has no broker 9")
-	p.run("cluster decommission 3 4").want(t, 1, "only 2 brokers would stay")
-	p.run("cluster decommission 4 --dry-run").want(t, 0, "The votes go to 1,2,3", "nothing was changed")
-	p.run("cluster decommission 4 9 --yes --ignore-unknown --wait=5m").want(t, 0, "safe to stop")
-	p.settle()
-
-	p.run("topic elect orders -p 0 --leader 4").want(t, 1, "broker 4 cannot lead orders/0", "Nothing was changed")
 	p.run("topic move orders -p 0 --to 1,2,3 --wait 5m").want(t, 0, "1 partition is on brokers [1 2 3]")
 	p.settle()
+	p.run("topic elect orders -p 0 --leader 4").want(t, 1, "broker 4 cannot lead orders/0", "Nothing was changed")
 	p.run("topic elect orders --partition 0 --leader 3 --dry-run").want(t, 0, "would-elect", "replicas [1 2 3] -> [3 1 2]")
 	p.run("topic elect orders -p 0 --leader 3").want(t, 0, "orders/0: elected")
 	p.settle()
@@ -125,13 +114,6 @@ func TestGrow_BelowTheLevel(t *testing.T) {
 	p.settle()
 	p.run("topic move orders -p 0 --to 3,1,2 --wait 5m").want(t, 0)
 	p.settle()
-
-	p.Stop(3)
-	p.Addresses = p.Addresses[:3]
-	for range 2 {
-		p.run("cluster decommission 4 --unregister --wait 5m").want(t, 0)
-	}
-	p.run("cluster health --wait 5m").want(t, 0, "3 brokers")
 	p.wantAllRecords()
 }
 

@@ -8,7 +8,7 @@ import (
 func TestLoad_InCommandsAndWithContinuousBalancing(t *testing.T) {
 	t.Parallel()
 	const note = "continuous balancing is on, and may undo"
-	p := startFilled(t, 3, 0)
+	p := startFilled(t, 3)
 	p.run("cluster info").want(t, 0, "IN", "OUT", "DISK", "B/s")
 	p.run("topic list -O wide").want(t, 0, "IN", "OUT", "B/s")
 	p.run("cluster moves").want(t, 0, "The traffic is not known", "Continuous balancing is off")

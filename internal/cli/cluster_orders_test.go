@@ -22,14 +22,14 @@ import (
 
 // scriptedCluster is a fake cluster of brokers 0 and 4 with scripted responses. Broker 0 is the only voter.
 type scriptedCluster struct {
-	level        int16
+	feature      string // the name of the finalised feature
 	now, preview reassignment.Status
 	// after has the statuses returned after a reassignment request, one per query; the last repeats. An empty
 	// status simulates a controller election.
 	after []reassignment.Status
 	// answers has the errors returned for the first reassignment requests, one each. Later requests are accepted.
 	answers []*kerr.Error
-	older   bool // acts as an older broker, which does not echo the intent
+	noEcho  bool // acts as a broker that does not know the intent
 
 	mu     sync.Mutex
 	orders []int8
@@ -59,7 +59,7 @@ func balancing(s reassignment.Status) reassignment.Status {
 }
 
 func newScriptedCluster(after ...reassignment.Status) *scriptedCluster {
-	return &scriptedCluster{level: 11, now: holding("staying", 0), preview: holding("draining", 10), after: after}
+	return &scriptedCluster{feature: "holdfast.version", now: holding("staying", 0), preview: holding("draining", 10), after: after}
 }
 
 func (o *scriptedCluster) report(route string) any {
@@ -83,7 +83,7 @@ func (o *scriptedCluster) take(q *kmsg.AlterPartitionAssignmentsRequest, out *km
 		return
 	}
 	decoded := wire.NewAlterPartitionAssignmentsRequest()
-	if o.older || decoded.Decode(q.AppendTo(nil), q.Version) != nil {
+	if o.noEcho || decoded.Decode(q.AppendTo(nil), q.Version) != nil {
 		return
 	}
 	o.orders = append(o.orders, decoded.Intent)
@@ -109,7 +109,7 @@ func (o *scriptedCluster) start(t *testing.T) string {
 			kmsg.AlterPartitionAssignments: 0, kmsg.DescribeQuorum: 1, kmsg.DescribeCluster: 1} {
 			v.ApiKeys = append(v.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: newest})
 		}
-		v.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: "holdfast.version", MaxVersionLevel: o.level}}
+		v.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: o.feature, MaxVersionLevel: 34}}
 	})
 	control(kmsg.DescribeCluster, func(q kmsg.Request, out kmsg.Response) {
 		q.(*kmsg.DescribeClusterRequest).UnknownTags.Each(func(tag uint32, value []byte) {
@@ -152,7 +152,7 @@ func TestOrders(t *testing.T) {
 	gone.Brokers, gone.Retired = gone.Brokers[:1], []kafka.BrokerID{4}
 	drains := []reassignment.Status{holding("draining", 10), election, holding("draining", 0)}
 	noRoom := func(o *scriptedCluster) { o.preview = stuck; o.preview.Refusal = "no broker has room" }
-	below := func(o *scriptedCluster) { o.level = 10 }
+	foreign := func(o *scriptedCluster) { o.feature = "metadata.version" }
 	for name, c := range map[string]struct {
 		line, typed string // typed is the input at a terminal
 		change      func(*scriptedCluster)
@@ -216,15 +216,15 @@ func TestOrders(t *testing.T) {
 			code: 1, says: []string{"said the controller", "Nothing has moved"}},
 		"no right": {line: "balance -y", change: func(o *scriptedCluster) { o.answers = []*kerr.Error{kerr.ClusterAuthorizationFailed} },
 			code: 1, says: []string{"said the controller"}},
-		"an older broker": {line: "drain 4 -y", change: func(o *scriptedCluster) { o.older = true }, code: 1,
-			says: []string{"older version"}},
+		"no echo": {line: "drain 4 -y", change: func(o *scriptedCluster) { o.noEcho = true }, code: 1,
+			says: []string{"does not know this order"}},
 		"an unknown id":      {line: "drain 4,9 -y", code: 1, says: []string{"has no broker 9"}},
 		"in a script too":    {line: "decommission 4 9", code: 1, says: []string{"has no broker 9"}},
 		"only unknown pods":  {line: "decommission 8 9 --ignore-unknown", says: []string{"warning: the cluster has no broker 8,9"}},
 		"no id":              {line: "drain four", code: 2, says: []string{"not a broker id"}},
-		"below the level":    {line: "balance -y", change: below, code: 1, says: []string{"needs feature level 11", "cluster upgrade"}},
-		"the chart balances": {line: "balance -y --if-possible", change: below, says: []string{"warning"}},
-		"the chart readmits": {line: "decommission 4 --cancel", change: below, says: []string{"nothing to take back"}},
+		"Kafka balances not": {line: "balance -y", change: foreign, code: 1, says: []string{"is not Holdfast", "topic move"}},
+		"Kafka retires none": {line: "decommission 4", change: foreign, code: 1, says: []string{"is not Holdfast"}},
+		"only if possible":   {line: "balance -y --if-possible", change: foreign, says: []string{"warning"}},
 		"moves": {line: "moves", change: func(o *scriptedCluster) { o.now = stuck },
 			says: []string{"orders/0", "it has no leader", "are not replaced (broker.replace.after.ms=-1)"}},
 	} {

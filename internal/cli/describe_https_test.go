@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An older broker reports its status only on the admin listener. If it advertises an https URL for that listener,
-// the command must use TLS.
+// A broker that gives no report on the client port is asked at its admin listener. If it advertises an https URL for that
+// listener, the command must use TLS.
 func TestTopicDescribe_AsksAnAdminListenerWithItsScheme(t *testing.T) {
 	t.Parallel()
 	adminServer := httptest.NewUnstartedServer(http.NotFoundHandler())

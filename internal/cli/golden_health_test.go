@@ -28,7 +28,7 @@ type statusCluster struct {
 	registered []kmsg.DescribeClusterResponseBroker // the fenced brokers
 	voters     []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	topics     []kmsg.MetadataResponseTopic
-	// onPort serves status requests on the client port. If it is nil, the brokers behave like an older version.
+	// onPort serves status requests on the client port. If it is nil, only the admin listener does.
 	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
 

@@ -381,7 +381,7 @@ func TestQueue_OfAClusterWithoutShareGroups(t *testing.T) {
 	})
 	for _, addr := range []string{old.ListenAddrs()[0], addr} {
 		q := queue{t, addr, "old"}
-		q.run(q.worker()...).want(t, 1, "no share groups yet", "cluster upgrade")
+		q.run(q.worker()...).want(t, 1, "no share groups yet", "They need Holdfast")
 		q.run("group", "describe", q.name).want(t, 1, "GROUP_ID_NOT_FOUND")
 		q.run("group", "seek", q.name, "--topic", q.name, "--to", "start", "--execute").want(t, 0, "offsets reset")
 	}

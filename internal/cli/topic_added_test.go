@@ -78,5 +78,5 @@ func TestAddPartitions_WarnsOfEveryGroupOnOtherBrokers(t *testing.T) {
 	defer c.Close()
 	b := txnBroker{t, c.ListenAddrs()[0]}
 	commitAsTool(b, "billing", 0)
-	b.run("", "topic add-partitions t -n 1").want(t, 0, "group billing may skip", "feature level 25")
+	b.run("", "topic add-partitions t -n 1").want(t, 0, "group billing may skip", "only a Holdfast cluster prevents that")
 }

@@ -54,20 +54,6 @@ func TestTopicCompact_OtherBrokers(t *testing.T) {
 	hf(t, "", "consume", "t", "-o", "start", "-n", "1", "-b", addr).want(t, 0, "a")
 }
 
-// Before an upgrade enables compaction, the commands list the affected topics and explain how to keep their
-// history.
-func TestUpgrade_NamesTheTopicsThatShrink(t *testing.T) {
-	addr, _ := levelled(t, 7, 8, 8, 8)
-	hf(t, "", "topic", "create", "prices", "-c", "cleanup.policy=compact", "-b", addr).want(t, 0)
-	for _, command := range [][]string{{"upgrade-check"}, {"cluster", "upgrade", "--dry-run"}, {"cluster", "health"}} {
-		got := hf(t, "", append(command, "-b", addr)...)
-		if _, list, _ := strings.Cut(got.out+got.err, "these topics keep only"); !strings.Contains(list, "prices (0 B)") ||
-			!strings.Contains(list, "--set cleanup.policy=delete") || strings.Contains(list, "orders") {
-			t.Errorf("%v: %s%s", command, got.out, got.err)
-		}
-	}
-}
-
 // Deletion warnings must not count compacted-away offsets as records, nor assume that retention applies to a
 // compact-only topic.
 func TestTopicAlter_OfACompactedTopic(t *testing.T) {

@@ -81,7 +81,7 @@ func TestConsume_WaitsOnlyForItsPartitions(t *testing.T) {
 
 func TestConsume_ReadsBesideAPartitionWithoutALeader(t *testing.T) {
 	line := config.Setting{Key: "min.insync.replicas", Value: "1"}
-	c := startTrio(t, 0, line, line, line)
+	c := startTrio(t, line, line, line)
 	c.await("cluster health", "healthy: 3 brokers")
 	b := txnBroker{t, c.addresses[0]}
 	b.run("", "topic create t -p 2 -r 1").want(t, 0)

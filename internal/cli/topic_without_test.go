@@ -11,7 +11,7 @@ import (
 
 func TestRecover_WithoutGivesUpALostReplicaOnlyWhereRecordsAreMissing(t *testing.T) {
 	line := config.Setting{Key: "min.insync.replicas", Value: "1"}
-	c := startTrio(t, 0, line, line, line)
+	c := startTrio(t, line, line, line)
 	run := func(input string, words ...string) result {
 		return hf(t, input, append(words, "-b", c.addresses[0])...)
 	}
@@ -32,8 +32,8 @@ func TestRecover_WithoutGivesUpALostReplicaOnlyWhereRecordsAreMissing(t *testing
 		t.Fatal(err)
 	}
 	var starts sync.WaitGroup
-	starts.Go(func() { c.start(0, 0) })
-	starts.Go(func() { c.start(1, 0) })
+	starts.Go(func() { c.start(0) })
+	starts.Go(func() { c.start(1) })
 	starts.Wait()
 	c.await("topic recover orders -p 0", "offsets 0 to 1", "--without 3")
 	run("", "topic", "alter", "orders", "-r", "1").want(t, 1, "may have the only good copy")

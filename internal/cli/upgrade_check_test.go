@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -85,11 +86,11 @@ func TestUpgradeCheck_Levels(t *testing.T) {
 		says  string
 		json  string
 	}{
-		{3, []int16{3, 3, 3}, "uses feature level 3, the newest", `"way_back_open": false`},
-		{3, []int16{4, 3, 3}, "once every broker runs the newer version; brokers 1 and 2 are still on the older one",
+		{34, []int16{34, 34, 34}, "uses feature level 34, the newest", `"way_back_open": false`},
+		{34, []int16{35, 34, 34}, "once every broker runs the newer version; brokers 1 and 2 are still on the older one",
 			`"finalizable": false`},
-		{3, []int16{4, 4, 4}, "level 4 waits to be finalised: `holdfast cluster upgrade`", `"way_back_open": true`},
-		{4, []int16{4, 4, 4}, "Versions that do not know it cannot join", `"finalizable": false`},
+		{34, []int16{35, 35, 35}, "level 35 waits to be finalised: `holdfast cluster upgrade`", `"way_back_open": true`},
+		{35, []int16{35, 35, 35}, "Versions that do not know it cannot join", `"finalizable": false`},
 	} {
 		addr, _ := levelled(t, x.level, x.known...)
 		hf(t, "", "upgrade-check", "-b", addr).want(t, 0, "MAY BE REPLACED", x.says)
@@ -99,21 +100,55 @@ func TestUpgradeCheck_Levels(t *testing.T) {
 
 // An upgrade is finalized only after confirmation, and never while a broker runs an older version.
 func TestClusterUpgrade(t *testing.T) {
-	addr, level := levelled(t, 3, 4, 4, 4)
-	hf(t, "", "cluster", "upgrade", "-b", addr, "--dry-run").want(t, 0, "Level 4 brings:", "nothing was changed")
-	hf(t, "", "cluster", "upgrade", "-b", addr).want(t, 2, "can go back to a version that does not know level 4", "--yes")
-	if got := level.Load(); got != 3 {
+	addr, level := levelled(t, 34, 35, 35, 35)
+	hf(t, "", "cluster", "upgrade", "-b", addr, "--dry-run").want(t, 0, "Level 35 brings:", "the way back to 0.7.0",
+		"nothing was changed")
+	hf(t, "", "cluster", "upgrade", "-b", addr).want(t, 2, "can go back to a version that does not know level 35", "--yes")
+	if got := level.Load(); got != 34 {
 		t.Fatalf("level %d without a yes", got)
 	}
-	hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 0, "finalised: the cluster uses feature level 4")
-	if got := level.Load(); got != 4 {
+	hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 0, "finalised: the cluster uses feature level 35")
+	if got := level.Load(); got != 35 {
 		t.Errorf("level %d afterwards", got)
 	}
 	hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 0, "nothing to finalise")
-	addr, level = levelled(t, 3, 4, 3, 4)
-	if hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 1, "broker 1 is still on the older one"); level.Load() != 3 {
+	addr, level = levelled(t, 34, 35, 34, 35)
+	if hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 1, "broker 1 is still on the older one"); level.Load() != 34 {
 		t.Errorf("level %d beside an older broker", level.Load())
 	}
 	_, addr = fake(t, "t")
 	hf(t, "", "cluster", "upgrade", "-b", addr, "--yes").want(t, 1, "tell no feature level")
+}
+
+// Below the minimum feature level, the commands name the cause and both remedies at once, and finalise nothing.
+func TestUpgrade_RefusesBelowTheMinimumLevel(t *testing.T) {
+	t.Parallel()
+	for remedy, known := range map[string][]int16{
+		"upgrade all brokers to 0.7.0":      {34, 32, 34},
+		"which the brokers already support": {34, 34, 34},
+	} {
+		addr, level := levelled(t, 32, known...)
+		for line, code := range map[string]int{
+			"upgrade-check": 10, "upgrade-check --wait 1h": 10, "upgrade-check --level-only": 10, "cluster upgrade --yes": 1,
+		} {
+			hf(t, "", append(strings.Fields(line), "-b", addr)...).want(t, code, "uses feature level 32, and the minimum is 34",
+				remedy, "`holdfast cluster upgrade` of 0.7.0", "metadata.migrate=true", "docs/reference/upgrades.md")
+		}
+		if got := level.Load(); got != 32 {
+			t.Errorf("level %d after the refusals", got)
+		}
+	}
+}
+
+// The Helm chart runs this before each upgrade, so nothing but a level that is known to be too low may fail it.
+func TestUpgradeCheck_LevelOnlyPassesUnlessTooLow(t *testing.T) {
+	t.Parallel()
+	check := func(args ...string) result {
+		return hf(t, "", append([]string{"upgrade-check", "--level-only"}, args...)...)
+	}
+	addr, _ := levelled(t, 34, 35, 34, 34)
+	check("-b", addr).want(t, 0, "feature level 34, which is high enough")
+	check("-b", addr, "-F", filepath.Join(t.TempDir(), "missing")).want(t, 0, "feature level is unknown")
+	check("-b", reporting(kerr.RequestTimedOut).start(t)).want(t, 0, "tell no feature level")
+	check("-b", freeAddress()).want(t, 0, "feature level is unknown")
 }

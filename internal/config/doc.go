@@ -30,7 +30,6 @@
 //
 //	key.go           Key, the tables by name, the nearest known name
 //	capped.go        values outside the range that has an effect
-//	older_ranges.go  values that older releases refuse
 //	internal_topics.go  the replication factors of the internal topics
 //	unknown.go       what is said of a name that is not in a table
 //	value.go         types, parsed values, rules

@@ -105,7 +105,6 @@ func MirrorSettings(ofSource map[string]string, standby bool) map[string]string 
 		}
 		row, _ := TopicKey(key)
 		value, stated := ofSource[key]
-		stated = stated && !OlderReleasesRefuse(key, value) // A mirror's settings are stored at every feature level.
 		switch {
 		case stated && ValidateTopic(map[string]string{key: value}) == nil && (value != "" || key == "cleanup.policy"):
 			settings[key] = value

@@ -24,9 +24,7 @@ type Door struct {
 	Broker int32
 	err    error // err is why the member cannot be asked.
 	// Via is the broker on whose port for clients the member is asked. Nil: at its admin listener.
-	Via *kgo.Broker
-	// Older: it runs a version that answers only at its admin listener.
-	Older   bool
+	Via     *kgo.Broker
 	Address string // HOST:PORT of that listener
 	// encrypted: it speaks TLS.
 	encrypted bool
@@ -147,11 +145,7 @@ func findDoor(ctx context.Context, adm *kadm.Client, port *kgo.Broker, b kadm.Br
 	case err == nil, errors.Is(err, report.ErrMalformed):
 		return &Door{Broker: b.NodeID, Via: port, err: err, Cluster: status.ClusterID, members: status.Members}
 	case errors.Is(err, ErrOlderVersion), errors.Is(err, healthcheck.ErrNoAnswer): // a broker of another make may not know the request
-		d := listenerOf(ctx, adm, b)
-		if d != nil {
-			d.Older = errors.Is(err, ErrOlderVersion)
-		}
-		return d
+		return listenerOf(ctx, adm, b)
 	}
 	return &Door{Broker: b.NodeID, err: err}
 }

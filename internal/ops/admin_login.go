@@ -95,7 +95,7 @@ func (l AdminLogin) doAsOperator(q *http.Request, conn net.Conn) (*http.Response
 	}
 	text, asked := strings.CutPrefix(got.Header.Get("WWW-Authenticate"), auth.OperatorMechanism+" ")
 	if !asked {
-		return got, nil // No challenge: the broker is an older version or has no secret.
+		return got, nil // No challenge: the broker has no secret.
 	}
 	// Drain the body so that the connection can be reused.
 	_, _ = io.Copy(io.Discard, io.LimitReader(got.Body, doorAnswerBytesMax))

@@ -82,10 +82,6 @@ func reportRequest(member int32, path string) *kmsg.DescribeClusterRequest {
 	return q
 }
 
-// unknownRoute occurs in the message of an older broker that does not have a route, or that relays such an answer. It sends
-// UNKNOWN_SERVER_ERROR instead of UNSUPPORTED_VERSION, so only these words tell the case from a failure.
-const unknownRoute = "status 404"
-
 // reportBody returns the JSON in the response to a report request or a call.
 func reportBody(answer *kmsg.DescribeClusterResponse) (body []byte, _ error) {
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -97,8 +93,7 @@ func reportBody(answer *kmsg.DescribeClusterResponse) (body []byte, _ error) {
 	switch err := kerr.ErrorForCode(answer.ErrorCode); {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		return nil, &BrokerError{err, message}
-	case errors.Is(err, kerr.UnsupportedVersion), err == nil && len(body) == 0,
-		errors.Is(err, kerr.UnknownServerError) && strings.Contains(message, unknownRoute):
+	case errors.Is(err, kerr.UnsupportedVersion), err == nil && len(body) == 0:
 		return nil, ErrNoSuchReport
 	case err != nil:
 		return nil, errors.New(display.Detailed(err, message))

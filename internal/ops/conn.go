@@ -1,8 +1,6 @@
 package ops
 
 import (
-	"sync"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/clock"
@@ -19,9 +17,6 @@ type Conn struct {
 	Config     *ClientConfig
 	FindConfig func() (ClientConfig, error)
 	Secret     auth.Secret // Secret is the broker secret if the Conn authenticated with it, and zero otherwise.
-	// oldBrokers holds the addresses of brokers that are too old to accept the console's connections. It is used
-	// only by a Conn that ConsoleConn created.
-	oldBrokers sync.Map
 }
 
 // CurrentConfig returns the client configuration in use, or the one that would be used if the Conn is not connected

@@ -14,7 +14,6 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
 
@@ -22,25 +21,15 @@ import (
 // timestamp of a larger batch is reported as unknown.
 const unpackedMax = 4 << 20
 
-// Dialer opens a connection to the broker at an address. It returns kafka.ErrUnsupportedVersion if that broker is
-// too old to accept such a connection.
+// Dialer opens a connection to the broker at an address.
 type Dialer func(ctx context.Context, address string) (net.Conn, error)
 
 // ConsoleConn returns a Conn whose connections are opened by `dial`, and therefore need no TLS or SASL of their
 // own. It reads no profile and no environment variables. The caller must close its Client.
 func ConsoleConn(dial Dialer, seed, clientID string, now clock.Clock, more ...kgo.Opt) (*Conn, error) {
 	a := &Conn{Clock: now}
-	noting := func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := dial(ctx, address)
-		if errors.Is(err, kafka.ErrUnsupportedVersion) {
-			a.oldBrokers.Store(address, true)
-		} else {
-			a.oldBrokers.Delete(address)
-		}
-		return conn, err
-	}
 	c := DefaultClient()
-	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{customDial: backOffAfterTimeout(noting, now)}, clientID
+	c.Brokers, c.Secured, c.ClientID = []string{seed}, Secured{customDial: backOffAfterTimeout(dial, now)}, clientID
 	// The page shown after a change must reflect that change, so the client caches metadata as briefly as possible.
 	own := []kgo.Opt{kgo.MaxDecompressBatchBytes(unpackedMax),
 		kgo.RequestRetries(3), kgo.RetryTimeout(DialTimeout), kgo.MetadataMinAge(10 * time.Millisecond),
@@ -69,15 +58,11 @@ func backOffAfterTimeout(dial Dialer, now clock.Clock) Dialer {
 	}
 }
 
-// consoleEndpoint is the equivalent of findDoor for a Conn created by ConsoleConn. Requests are forwarded through
-// the local broker only if the target broker is too old for a direct connection. Responses on a connection arrive
-// in order, so forwarding to a hung broker would delay all other responses.
+// consoleEndpoint is the equivalent of findDoor for a Conn created by ConsoleConn. It never forwards through the local
+// broker: responses on a connection arrive in order, so forwarding to a hung broker would delay all other responses.
 func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 	began := a.Clock.Now()
 	d := endpointVia(ctx, a.Client.Broker(int(b.NodeID)), b)
-	if _, older := a.oldBrokers.Load(Address(b.Host, b.Port)); older {
-		d = endpointVia(ctx, a.Client.SeedBrokers()[0], b)
-	}
 	switch {
 	case !d.IsShut():
 		d.took = a.Clock.Since(began)
@@ -90,7 +75,7 @@ func (a *Conn) consoleEndpoint(ctx context.Context, b kadm.BrokerDetail) *Door {
 func endpointVia(ctx context.Context, via *kgo.Broker, b kadm.BrokerDetail) *Door {
 	said, err := report.IntroductionRoute.Read(ctx, memberVia{b.NodeID, via})
 	if err != nil {
-		return &Door{Broker: b.NodeID, err: err, Older: errors.Is(err, ErrOlderVersion)}
+		return &Door{Broker: b.NodeID, err: err}
 	}
 	if said.ClusterID == "" {
 		return &Door{Broker: b.NodeID, Via: via, err: report.ErrMalformed}

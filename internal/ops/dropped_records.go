@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/drop"
@@ -16,38 +13,21 @@ import (
 
 // Producers fetches the producers that match the filter, with their errors, and the clients that are throttled or ask
 // for a missing topic. The error is ErrNoSuchReport if no broker tracks producer errors.
-func Producers(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
-	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
-		r, err = report.ProducersRoute.With("?"+of.Query().Encode()).Read(ctx, a.At(broker))
-		return err
-	})
-	return r, err
+func Producers(ctx context.Context, a *Conn, of drop.Filter) (drop.Report, error) {
+	r, err := report.ProducersRoute.With("?"+of.Query().Encode()).Read(ctx, a)
+	return r, explainNoProducers(a, err)
 }
 
 // AcceptDrops clears the evidence of dropped records for the producers that match the filter, and returns the
 // cleared evidence. The report also names the brokers that may not have cleared theirs.
-func AcceptDrops(ctx context.Context, a *Conn, of drop.Filter) (r drop.Report, err error) {
-	err = trySupportingBroker(ctx, a, func(broker kmsg.Requestor) error {
-		r, err = callAt[drop.Report](ctx, broker, wire.DropEvidenceTag, drop.Call{Accept: &of})
-		return err
-	})
-	return r, err
+func AcceptDrops(ctx context.Context, a *Conn, of drop.Filter) (drop.Report, error) {
+	r, err := callAt[drop.Report](ctx, a.Client, wire.DropEvidenceTag, drop.Call{Accept: &of})
+	return r, explainNoProducers(a, err)
 }
 
-// trySupportingBroker calls `ask` with an arbitrary broker and, if that returns ErrNoSuchReport, with each broker
-// in turn. During a rolling upgrade, only some brokers track dropped records.
-func trySupportingBroker(ctx context.Context, a *Conn, ask func(kmsg.Requestor) error) error {
-	if err := ask(a.Client); !errors.Is(err, ErrNoSuchReport) {
+func explainNoProducers(a *Conn, err error) error {
+	if !errors.Is(err, ErrNoSuchReport) {
 		return err
-	}
-	m, err := kadm.NewClient(a.Client).BrokerMetadata(ctx)
-	if err != nil {
-		return fmt.Errorf("list the brokers: %w", err)
-	}
-	for _, b := range m.Brokers {
-		if err := ask(a.Client.Broker(int(b.NodeID))); !errors.Is(err, ErrNoSuchReport) {
-			return err
-		}
 	}
 	return failure.WithFix(fmt.Errorf("no broker of the cluster at %s reports producer errors: %w", a.Target, ErrNoSuchReport),
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")

@@ -18,14 +18,13 @@ func TestReadReport_NamesTheMissingReport(t *testing.T) {
 	}
 }
 
-func TestReportBody_KnowsAnUnknownRouteOfAnyVersion(t *testing.T) {
+func TestReportBody_KnowsAnUnknownRoute(t *testing.T) {
 	for _, x := range []struct {
 		code    *kerr.Error
 		message string
 		want    bool
 	}{
 		{kerr.UnsupportedVersion, "in other words", true},
-		{kerr.UnknownServerError, "status 404: 404 page not found", true},
 		{kerr.UnknownServerError, "status 500: the broker is starting", false},
 		{kerr.InvalidRequest, "the store has answered with status 404", false},
 	} {

@@ -203,8 +203,6 @@ func (s *survey) brokerFromStatus(id int32, silent error) (x healthcheck.Broker)
 	// The console connects through the links between brokers, so a failure says nothing about the address for clients.
 	x.Relayed = silent == nil &&
 		slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.relayed && !d.login.forConsole })
-	x.Older = errors.Is(silent, ErrOlderVersion) ||
-		slices.ContainsFunc(s.endpoints, func(d Door) bool { return d.Broker == id && d.Older })
 	return x
 }
 
@@ -299,8 +297,7 @@ func (s *survey) shouldRecheckVoters() bool {
 	})
 }
 
-// eligibleNonVoters counts the live nodes that could be controller voters but are not. Older brokers do not report
-// whether a node may vote, so such nodes are counted as eligible.
+// eligibleNonVoters counts the live nodes that could be controller voters but are not.
 func (s *survey) eligibleNonVoters() (idle int) {
 	neverVotes := map[kafka.BrokerID]bool{}
 	for _, status := range s.Statuses {

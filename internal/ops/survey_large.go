@@ -18,7 +18,7 @@ import (
 )
 
 // IsLarge reports whether the cluster has too many partitions to query all at once, according to the first seed
-// broker that responds. Older brokers never report that.
+// broker that responds.
 func (a *Conn) IsLarge(ctx context.Context) bool {
 	if a.Client == nil {
 		return false

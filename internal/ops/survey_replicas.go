@@ -26,7 +26,7 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 	// Failures are ignored, because deleted topics never block a stop.
 	deleted, _ := ReplicaStatuses(ctx, s.endpoints, []string{report.DeletedTopics})
 	reports := partitionstate.NewReports(deleted, nil)
-	for _, p := range s.merged(reports, reports.Unlisted(nil)) { // An older broker reports other partitions too.
+	for _, p := range s.merged(reports, reports.Unlisted(nil)) {
 		if p.Topic, _, p.Deleted = strings.Cut(p.Topic, report.DeletedTopics); p.Deleted {
 			s.Partitions = append(s.Partitions, p)
 		}

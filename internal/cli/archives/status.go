@@ -107,7 +107,6 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 func writeScrubStatus(p *page, r *archivecall.ReadBackStatus, wide bool) {
 	switch {
 	case r == nil:
-		p.Line("No point is read back until the upgrade is finalised: `holdfast cluster upgrade`.")
 		return
 	case r.Verified == "":
 		p.Line("Newest sound point: none.")

@@ -192,7 +192,7 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 func addStages(ctx context.Context, a *app, brokers []clusterBroker) {
 	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 	defer cancel()
-	members, _ := ops.Members(ctx, a.Conn) // older brokers and those of another make have no stages
+	members, _ := ops.Members(ctx, a.Conn) // brokers of another make have no stages
 	for _, m := range members {
 		at := slices.IndexFunc(brokers, func(b clusterBroker) bool { return b.ID == int32(m.ID) })
 		if at >= 0 {

@@ -64,7 +64,7 @@ func (o *balance) run(ctx context.Context, _ *kadm.Client) error {
 // begin shows the plan, asks for confirmation and tells the controller to start balancing. If err is nil and
 // `begun` is false, there is nothing to wait for.
 func (o *balance) begin(ctx context.Context) (begun bool, err error) {
-	if err := o.requirePlanner(ctx); err != nil {
+	if err := o.requireHoldfast(ctx); err != nil {
 		return false, err
 	}
 	if o.expect > 0 {
@@ -139,7 +139,7 @@ func (o *balance) warnOfFullDisks(s reassignment.Status) {
 }
 
 func (o *balance) stop(ctx context.Context) error {
-	if err := o.requirePlanner(ctx); err != nil {
+	if err := o.requireHoldfast(ctx); err != nil {
 		return err
 	}
 	s, err := o.status(ctx, "")

@@ -81,7 +81,7 @@ var errNoLeadingController = failure.WithFix(
 
 func (a *app) listControllers(ctx context.Context, _ *kadm.Client) error {
 	list, err := a.Controllers(ctx)
-	if errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) { // Older brokers send the second code.
+	if errors.Is(err, kerr.NotController) {
 		return errNoLeadingController
 	}
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cli/topics"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
@@ -31,10 +30,7 @@ on, until --cancel. A broker that stops while it keeps the files of removed repl
 it runs again or "cluster unregister" removes it. The work goes on after Ctrl-C and under another
 controller.
 
-Without a terminal the command does not ask; without --yes it then waits for at most 10 minutes.
-
-Below feature level 11 the command reassigns the replicas itself. Stop the brokers soon afterwards,
-since new topics still get replicas on them, and run it again with --unregister.`
+Without a terminal the command does not ask; without --yes it then waits for at most 10 minutes.`
 
 // scriptWait is how long a decommission waits when it runs without a terminal and with neither --yes nor --wait.
 // Existing scripts rely on this limit.
@@ -69,12 +65,8 @@ func (o *decommission) run(ctx context.Context, adm *kadm.Client) error {
 			o.wait = scriptWait
 		}
 	}
-	planned, err := o.hasPlanner(ctx)
-	if err != nil {
+	if err := o.requireHoldfast(ctx); err != nil {
 		return err
-	}
-	if !planned {
-		return o.runLegacy(ctx, adm)
 	}
 	var now decommissionView
 	if err := o.retry(ctx, func(ctx context.Context) (err error) {
@@ -193,46 +185,4 @@ func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Prog
 		}
 	}
 	return connect.Progress{}, nil
-}
-
-func (o *decommission) runLegacy(ctx context.Context, adm *kadm.Client) error {
-	switch {
-	case o.cancel:
-		o.Talk("nothing to take back: below feature level %d the cluster does not remember a decommission. `holdfast topic move NAME "+
-			"--cancel` cancels the reassignments of a topic", meta.LevelMoves)
-		return nil
-	case o.detach:
-		return failure.Usagef("--no-wait: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
-	}
-	older, d := &legacyDecommission{app: o.app, leaving: o.ids, remove: o.remove}, removalPlanner{}
-	if err := o.retry(ctx, func(ctx context.Context) (err error) {
-		d, err = older.fetchState(ctx, adm)
-		return err
-	}); err != nil {
-		return err
-	}
-	// A broker that an earlier run unregistered cannot be told from an unknown id, so --unregister tolerates
-	// unknown ids.
-	o.ignoreUnknown = o.ignoreUnknown || o.remove
-	if err := o.keepKnown(d.knows); err != nil || len(o.ids) == 0 {
-		return err
-	}
-	older.leaving = o.ids
-	work, err := older.plan(d)
-	if err != nil {
-		return o.refused(err.Error())
-	}
-	if o.dryRun {
-		o.Talk(nothingChanged)
-		return nil
-	}
-	if err := o.Confirm(o.yes || !work, o.question()); err != nil {
-		return err
-	}
-	err = connect.Follow(ctx, o.App.App, o.wait, func(fetchCtx context.Context) (connect.Progress, error) {
-		stepping, cancel := context.WithTimeout(ctx, legacyStepTimeout)
-		defer cancel()
-		return older.advance(fetchCtx, stepping, adm)
-	})
-	return connect.IfUnfinished(err, "Reassignments, if there are any, go on. Run the command again, or with a longer --wait.")
 }

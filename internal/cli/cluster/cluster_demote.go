@@ -2,17 +2,13 @@ package cluster
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/serving/report"
 )
 
 const demoteLong = `The broker hands over its leaderships, and leaves each ISR that still has min.insync.replicas, and
@@ -54,10 +50,6 @@ func demotionCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobr
 			// The error is ignored: the member list only improves the messages, and the controller makes the
 			// decision.
 			members, _ := ops.Members(ctx, a.Conn)
-			if at := slices.IndexFunc(members, lacksDemotion); at >= 0 {
-				return o.refused(fmt.Sprintf("broker %d runs an older version: upgrade all brokers, then run `holdfast cluster upgrade`",
-					members[at].ID))
-			}
 			if err := o.sendWithHint(ctx, intent, "cluster info"); err != nil {
 				return err
 			}
@@ -73,6 +65,3 @@ func demotionCommand(a *app, cmd *cobra.Command, intent int8, done string) *cobr
 	o.ClientFlags(cmd)
 	return cmd
 }
-
-// lacksDemotion reports whether a member is unfenced and runs a version that does not support demotion.
-func lacksDemotion(m report.Member) bool { return !m.Fenced && m.Level < int(meta.LevelDemotion) }

@@ -42,7 +42,7 @@ func drainCommand(a *app) *cobra.Command {
 }
 
 func (o *drain) run(ctx context.Context, _ *kadm.Client) error {
-	if err := o.requirePlanner(ctx); err != nil {
+	if err := o.requireHoldfast(ctx); err != nil {
 		return err
 	}
 	now, err := o.status(ctx, "")

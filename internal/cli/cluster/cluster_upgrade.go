@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 )
 
@@ -42,6 +41,8 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 		return err
 	case l.finalized == 0:
 		return fmt.Errorf("the brokers at %s tell no feature level: this command is for clusters of Holdfast", a.Target)
+	case l.isBelowMinimum():
+		return a.belowMinimum(l, command.ExitFailed)
 	case !l.isPending():
 		a.Talk("nothing to finalise: the cluster uses feature level %d, the newest that its brokers know", l.finalized)
 		return nil
@@ -54,16 +55,6 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 		return err
 	}
 	a.Talk("The cluster uses feature level %d. %s", l.finalized, newFeaturesText(l.finalized, l.newest))
-	if text := a.findPendingCompaction(ctx, adm, l).text(false); text != "" {
-		a.Talk("%s", text)
-	}
-	if text := a.firstDefaults(ctx, adm, l); text != "" {
-		a.Talk("%s", text)
-	}
-	if text := a.pendingGroupACLs(ctx, l); text != "" {
-		a.Talk("%s", text)
-	}
-	reportSlowBrokers(ctx, a, adm)
 	if dryRun {
 		a.Talk("nothing was changed")
 		return nil
@@ -81,23 +72,6 @@ func (a *app) finalizeUpgrade(ctx context.Context, adm *kadm.Client, yes, dryRun
 	}
 	a.Talk("finalised: the cluster uses feature level %d", l.newest)
 	return nil
-}
-
-// reportSlowBrokers names the brokers that would be demoted as slow after the upgrade, such as a broker at a
-// distant site.
-func reportSlowBrokers(ctx context.Context, a *app, adm *kadm.Client) {
-	s, _, err := a.Survey(ctx, adm)
-	if err != nil {
-		a.Talk("Whether a slow broker would be demoted is not known: %v", err)
-		return
-	}
-	for _, b := range s.Brokers {
-		for _, c := range b.Checks {
-			if c.Kind == finding.SlowBeforeUpgrade {
-				a.Talk("%s.", c.Text)
-			}
-		}
-	}
 }
 
 // featuresBetween lists the features of the feature levels above `from`, up to and including `to`.

@@ -64,7 +64,7 @@ func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []ka
 	if err != nil {
 		return nil, err
 	}
-	seen, err := health.FetchDefaults(ctx, a.Conn, adm, levels.finalized)
+	seen, err := health.FetchDefaults(ctx, a.Conn, adm, levels.finalized > 0)
 	if err != nil {
 		return nil, err
 	}

@@ -118,8 +118,8 @@ func noteDeletionHolds(ctx context.Context, a *app, all kadm.ResourceConfigs, ru
 	}
 	for _, b := range a.Registered(ctx) {
 		if !slices.Contains(running, b.NodeID) {
-			a.Talk("note: broker %d is not running. If it has not run since feature level 9 was finalised, nothing is deleted "+
-				"until it has, and its file may keep more: see `holdfast cluster health`", b.NodeID)
+			a.Talk("note: broker %d is not running. If it has never reported its defaults, nothing is deleted "+
+				"until it has run, and its file may keep more: see `holdfast cluster health`", b.NodeID)
 		}
 	}
 }

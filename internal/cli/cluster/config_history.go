@@ -85,7 +85,7 @@ func (a *app) historyLoss(ctx context.Context, o archivecall.Summary, history ti
 	case err == nil && x != nil:
 	case o.OldestAge < history && !o.Adopted:
 		return ""
-	default: // There is no exact forecast, for example because the object store is failing or the broker is an older version.
+	default: // There is no exact forecast, for example because the object store is failing.
 		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", units.Duration(history))
 	}
 	if x.Points == 0 {

@@ -92,7 +92,7 @@ func (q *consoleRun) fetchLink(ctx context.Context) (link report.ConsoleLink, er
 		err = fmt.Errorf("the broker gives no link to its console: %w", err)
 	}
 	return link, failure.WithFix(err,
-		"With enforced ACLs, or on an older broker, no link is needed: open the address in admin.listen.")
+		"With enforced ACLs, no link is needed: open the address in admin.listen.")
 }
 
 // originOf returns the scheme, host and port of the console. If the console listens on a wildcard address, the

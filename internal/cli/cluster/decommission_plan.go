@@ -6,95 +6,21 @@ import (
 	"slices"
 
 	"holdfast/internal/cli/topics"
-	"holdfast/internal/platform/units"
 )
 
 // removalPlanner is a snapshot of a cluster from which some brokers are to be removed. Its methods compute new
-// replicas and voters, and do no I/O.
+// voters, and do no I/O.
 type removalPlanner struct {
-	leaving    []int32
-	brokers    []clusterBroker // all registered brokers
-	partitions []placement
-	voters     []int32
-	named      []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
-}
-
-// placement is the replica assignment of a partition, with the preferred leader first.
-type placement struct {
-	topic    string
-	index    int32
-	replicas []int32
-	moving   bool // moving is true during a reassignment. `replicas` then lists both the old and the new replicas.
+	leaving []int32
+	brokers []clusterBroker // all registered brokers
+	voters  []int32
+	named   []int32 // named is the value of controller.voters. If it is empty, the cluster chooses its voters.
 }
 
 func (d removalPlanner) leaves(id int32) bool { return slices.Contains(d.leaving, id) }
 
-// knows reports whether id belongs to a registered broker or to a voter.
-func (d removalPlanner) knows(id int32) bool {
-	return slices.Contains(d.voters, id) || slices.ContainsFunc(d.brokers, func(b clusterBroker) bool { return b.ID == id })
-}
-
 func (d removalPlanner) staying() []clusterBroker {
 	return slices.DeleteFunc(slices.Clone(d.brokers), func(b clusterBroker) bool { return d.leaves(b.ID) })
-}
-
-// fencedStaying returns the brokers that are to stay in the cluster but are currently fenced.
-func (d removalPlanner) fencedStaying() (ids []int32) {
-	for _, b := range d.staying() {
-		if b.Fenced {
-			ids = append(ids, b.ID)
-		}
-	}
-	return ids
-}
-
-// partitionsLeft counts the partitions that still have a replica on a leaving broker.
-func (d removalPlanner) partitionsLeft() (n int) {
-	for _, p := range d.partitions {
-		if slices.ContainsFunc(p.replicas, d.leaves) {
-			n++
-		}
-	}
-	return n
-}
-
-// moves returns the reassignments that replace each replica on a leaving broker with a replica on a staying broker.
-// It fails if a partition could not keep its replication factor.
-func (d removalPlanner) moves() (moves []placement, err error) {
-	staying, load, racks := d.staying(), map[int32]int{}, map[int32]string{}
-	for _, b := range staying {
-		racks[b.ID] = b.Rack
-	}
-	for _, p := range d.partitions {
-		for _, id := range p.replicas {
-			load[id]++
-		}
-	}
-	for _, p := range d.partitions {
-		if p.moving || !slices.ContainsFunc(p.replicas, d.leaves) {
-			continue
-		}
-		p.replicas = slices.Clone(p.replicas)
-		for i, id := range p.replicas {
-			if !d.leaves(id) {
-				continue
-			}
-			free := slices.DeleteFunc(slices.Clone(staying), func(b clusterBroker) bool { return slices.Contains(p.replicas, b.ID) })
-			if len(free) == 0 {
-				return nil, fmt.Errorf("topic %s has %d replicas, and only %s would stay: keep more brokers, or lower the "+
-					"replication factor with `holdfast topic alter TOPIC -r N`",
-					p.topic, len(p.replicas), units.Plural(len(staying), "broker"))
-			}
-			best := slices.MinFunc(free, func(x, y clusterBroker) int {
-				return cmp.Or(countInRack(x.Rack, p.replicas, racks)-countInRack(y.Rack, p.replicas, racks),
-					load[x.ID]-load[y.ID], cmp.Compare(x.ID, y.ID))
-			})
-			p.replicas[i] = best.ID
-			load[best.ID]++
-		}
-		moves = append(moves, p)
-	}
-	return moves, nil
 }
 
 // countInRack counts the brokers in `ids` that are in the given rack. `racks` maps broker ids to racks.

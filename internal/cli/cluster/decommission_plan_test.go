@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -13,42 +11,6 @@ func inRacks(racks string) (list []clusterBroker) {
 		list = append(list, clusterBroker{ID: int32(i), Rack: string(rack)})
 	}
 	return list
-}
-
-func TestDeparture_Moves(t *testing.T) {
-	for name, c := range map[string]struct {
-		racks    string
-		leaving  []int32
-		replicas [][]int32
-		want     string
-	}{
-		"those that stay keep their places": {"aaaaa", []int32{3, 4}, [][]int32{{3, 1, 4}, {0, 1, 2}}, "[[0 1 2]]"},
-		"the load is spread":                {"aaaa", []int32{3}, [][]int32{{3}, {3}, {3}, {0}}, "[[1] [2] [0]]"},
-		"a new rack outranks the load":      {"abacc", []int32{4}, [][]int32{{0, 1, 4}, {3}, {3}}, "[[0 1 3]]"},
-		"no copy is given up": {"aaa", []int32{2}, [][]int32{{2}, {0, 1, 2}},
-			"has 3 replicas, and only 2 brokers would stay"},
-	} {
-		d := removalPlanner{leaving: c.leaving, brokers: inRacks(c.racks)}
-		for _, replicas := range c.replicas {
-			d.partitions = append(d.partitions, placement{topic: "t", replicas: replicas})
-		}
-		moves, err := d.moves()
-		var to [][]int32
-		for _, p := range moves {
-			to = append(to, p.replicas)
-		}
-		if got := fmt.Sprint(to, err); !strings.Contains(got, c.want) || err != nil && len(moves) > 0 {
-			t.Errorf("%s: %s, want %s", name, got, c.want)
-		}
-	}
-}
-
-func TestDeparture_WaitsForAMove(t *testing.T) {
-	d := removalPlanner{leaving: []int32{3}, brokers: inRacks("aaaa"),
-		partitions: []placement{{replicas: []int32{0, 1, 2, 3}, moving: true}}}
-	if moves, err := d.moves(); len(moves) > 0 || err != nil || d.partitionsLeft() != 1 {
-		t.Errorf("moves %v, error %v, %d held", moves, err, d.partitionsLeft())
-	}
 }
 
 func TestDeparture_NextVoters(t *testing.T) {

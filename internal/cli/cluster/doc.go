@@ -9,7 +9,6 @@
 //	cluster_config.go        cluster config
 //	config_overridden.go     cluster config set: warnings about changes that have no effect
 //	config_effective.go      the effective value of a policy setting, and its source
-//	cluster_defaults.go      defaults that differ between brokers, and the defaults that an upgrade stores
 //	config_data_loss.go      cluster config set: the records that a changed default deletes
 //	config_history.go        cluster config set: the restore points that a shorter archive history deletes
 //	security_mode.go         cluster config: the security.mode in force, and confirmation before it is lowered
@@ -19,8 +18,7 @@
 //	cluster_demote.go        cluster demote and promote
 //	cluster_decommission.go  cluster decommission
 //	decommission_view.go     what a decommission still waits for
-//	decommission_legacy.go   cluster decommission below feature level meta.LevelMoves
-//	decommission_plan.go     which brokers take over the replicas and votes of leaving brokers
+//	decommission_plan.go     which brokers take over the votes of leaving brokers
 //	operation.go             shared by balance, drain and decommission: flags, the plan, the request
 //	cluster_moves.go         cluster moves
 //	moves_text.go            reassignment plans and progress as text
@@ -30,8 +28,6 @@
 //	can_stop.go              cluster can-stop
 //	waiting.go               --wait, including the wait for brokers that are starting
 //	cluster_upgrade.go       cluster upgrade
-//	upgrade_compaction.go    the topics that an upgrade begins to compact
-//	upgrade_group_acls.go    the stored ACLs for groups that an upgrade makes effective
 //	upgrade_check.go         upgrade-check
 //	feature_levels.go        the feature levels that brokers support, and the finalised level
 //	console_link.go          console

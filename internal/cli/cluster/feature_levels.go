@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,8 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
 )
 
@@ -57,6 +60,27 @@ func (a *app) featureLevels(ctx context.Context, adm *kadm.Client) (featureLevel
 // isPending reports whether some broker supports a feature level that has not been finalised yet.
 func (l featureLevels) isPending() bool { return l.finalized > 0 && l.newest > l.finalized }
 
+// isBelowMinimum reports whether the cluster uses a feature level at which brokers of this version do not serve.
+func (l featureLevels) isBelowMinimum() bool {
+	return l.finalized > 0 && l.finalized < int(meta.MinServingLevel)
+}
+
+// errBelowMinimum means that a cluster cannot be upgraded to this version one broker at a time.
+var errBelowMinimum = errors.New("brokers of this version cannot join it")
+
+// belowMinimum returns errBelowMinimum with its cause, the two remedies and an exit status.
+func (a *app) belowMinimum(l featureLevels, exit int) error {
+	first := "upgrade all brokers to 0.7.0, and run `holdfast cluster upgrade` of 0.7.0"
+	if len(l.known) > 0 && slices.Min(slices.Collect(maps.Values(l.known))) >= int(meta.MinServingLevel) {
+		first = "run `holdfast cluster upgrade` of 0.7.0, which the brokers already support"
+	}
+	return &failure.Failure{Code: exit,
+		Err: fmt.Errorf("the cluster at %s uses feature level %d, and the minimum is %d: %w", a.Target, l.finalized,
+			meta.MinServingLevel, errBelowMinimum),
+		Fix: "Without downtime: " + first + ".\n" +
+			"Or stop all brokers, and start them in this version with metadata.migrate=true. See docs/reference/upgrades.md."}
+}
+
 // checkFinalize checks whether the newest feature level can be finalised. `refusal` is the reason why not, or nil
 // if it can. err is set if the check itself failed.
 func (a *app) checkFinalize(ctx context.Context, l featureLevels) (refusal, err error) {
@@ -97,16 +121,15 @@ func (a *app) finalizeLevel(ctx context.Context, level int, check bool) (refusal
 	return nil, nil
 }
 
-// warnOfUpgrade adds the warnings of `cluster health` about an upgrade that is not finalised, and about defaults
-// that differ between the brokers' config files. It adds none if the feature levels cannot be fetched.
+// warnOfUpgrade adds the warning of `cluster health` about an upgrade that is not finalised. It adds none if the feature
+// levels cannot be fetched.
 func (a *app) warnOfUpgrade(ctx context.Context, adm *kadm.Client, h *health.Health) {
 	if l, err := a.featureLevels(ctx, adm); err == nil {
-		h.Warn(finding.DefaultsDiffer, a.fileDifferences(ctx, adm, l)...)
-		h.Warn(finding.UpgradeUnfinished, a.unfinishedUpgrade(ctx, adm, l)...)
+		h.Warn(finding.UpgradeUnfinished, a.unfinishedUpgrade(ctx, l)...)
 	}
 }
 
-func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l featureLevels) []string {
+func (a *app) unfinishedUpgrade(ctx context.Context, l featureLevels) []string {
 	if !l.isPending() {
 		return nil
 	}
@@ -116,10 +139,6 @@ func (a *app) unfinishedUpgrade(ctx context.Context, adm *kadm.Client, l feature
 	case refusal != nil:
 		return []string{fmt.Sprintf("an upgrade is not finished: %v", refusal)}
 	}
-	text := fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker can go "+
-		"back to the older version", l.newest)
-	if shrinks := a.findPendingCompaction(ctx, adm, l).text(true); shrinks != "" {
-		text += ". " + shrinks
-	}
-	return []string{text}
+	return []string{fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker "+
+		"can go back to the older version", l.newest)}
 }

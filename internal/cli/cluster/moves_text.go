@@ -183,9 +183,6 @@ func summaryText(s reassignment.Status, isPlan bool) string {
 // decommissioned brokers.
 func policyLines(s reassignment.Status) (lines []string) {
 	switch after := time.Duration(s.ReplaceAfterMs) * time.Millisecond; {
-	case !s.Available:
-		lines = append(lines, fmt.Sprintf("No reassignments are planned below feature level %d: see `holdfast cluster upgrade`.",
-			meta.LevelMoves))
 	case after < 0:
 		lines = append(lines, fmt.Sprintf("The replicas of a dead broker are not replaced (%s=-1).", config.ReplaceAfterKey))
 	case len(s.NotReplaced) > 0:

@@ -18,7 +18,6 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignment"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -104,10 +103,10 @@ func (o *operation) retry(ctx context.Context, ask func(context.Context) error) 
 	return connect.Retry(ctx, o.App.App, limit, ask)
 }
 
-// hasPlanner reports whether the cluster has finalised meta.LevelMoves, the feature level at which the controller
-// plans reassignments.
-func (o *operation) hasPlanner(ctx context.Context) (is bool, err error) {
-	err = o.retry(ctx, func(ctx context.Context) error {
+// requireHoldfast returns an error if the brokers are of another make, whose controller plans no reassignments.
+func (o *operation) requireHoldfast(ctx context.Context) error {
+	isHoldfast := false
+	err := o.retry(ctx, func(ctx context.Context) error {
 		// Fetch metadata first, so that the client knows more brokers than the bootstrap servers.
 		if _, err := ops.ListBrokers(ctx, o.Client); err != nil {
 			return err
@@ -116,24 +115,16 @@ func (o *operation) hasPlanner(ctx context.Context) (is bool, err error) {
 		if err != nil {
 			return err
 		}
-		is = slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-			return f.Name == levelFeature && f.MaxVersionLevel >= int16(meta.LevelMoves)
+		isHoldfast = slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+			return f.Name == levelFeature
 		})
 		return kerr.ErrorForCode(answer.ErrorCode)
 	})
-	return is, err
-}
-
-// requirePlanner returns an error if the cluster is below meta.LevelMoves, the feature level at which the
-// controller plans reassignments.
-func (o *operation) requirePlanner(ctx context.Context) error {
-	if is, err := o.hasPlanner(ctx); is || err != nil {
+	if isHoldfast || err != nil {
 		return err
 	}
-	return failure.WithFix(
-		fmt.Errorf("`%s` needs feature level %d, which the cluster at %s does not use, or it is not Holdfast",
-			o.name, meta.LevelMoves, o.Target),
-		"When every broker runs this version, `holdfast cluster upgrade` brings it. Until then, `holdfast topic move` reassigns replicas.")
+	return failure.WithFix(fmt.Errorf("`%s` needs Holdfast, and the cluster at %s is not Holdfast", o.name, o.Target),
+		"`holdfast topic move` reassigns replicas in any cluster.")
 }
 
 // status fetches the current reassignments. With a query such as "?drain=4", it fetches the plan for that operation
@@ -201,7 +192,7 @@ func (o *operation) sendWithHint(ctx context.Context, intent int8, shows string)
 }
 
 // checkResponse turns the response to an operation's request into an error. A broker that supports the intent
-// echoes it in a tagged field, so a missing echo means an older version.
+// echoes it in a tagged field, and any other broker ignores the intent.
 func (o *operation) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse, intent int8) error {
 	repeated := false
 	answer.UnknownTags.Each(func(tag uint32, value []byte) {
@@ -216,7 +207,7 @@ func (o *operation) checkResponse(answer *kmsg.AlterPartitionAssignmentsResponse
 	case err != nil:
 		return o.refused(display.Detailed(err, why))
 	case !repeated:
-		return o.refused("the broker that was asked does not know this order: it runs an older version")
+		return o.refused("the broker that was asked does not know this order: it is not Holdfast")
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,11 +30,15 @@ topic with one replica, are only listed.
 It also says whether a new feature level waits to be finalised with "holdfast cluster upgrade",
 what the level brings, and whether brokers can still go back to the older version.
 
+Run it in the new version before you replace the first broker: it fails if the cluster's feature
+level is too low for that version, and says what to do.
+
 Exit status: 0 if any one broker may be replaced now, 10 if not, with each reason; 1 if nobody
-could be asked.`
+could be asked. With --level-only: 10 if the feature level is known to be too low, and otherwise 0.`
 
 func (a *app) upgradeCheckCommand() *cobra.Command {
 	var wait time.Duration
+	var levelOnly bool
 	cmd := &cobra.Command{Use: "upgrade-check", Short: "Say whether each broker may be replaced now, and what an upgrade waits for",
 		Long: upgradeCheckLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
@@ -43,12 +48,43 @@ func (a *app) upgradeCheckCommand() *cobra.Command {
 			if wait < 0 {
 				return failure.Usagef("--wait %s: want a time such as 30s", wait)
 			}
+			if levelOnly {
+				return a.checkLevel(cmd)
+			}
 			return a.checkWithin(cmd, wait, a.upgradeCheck)
 		})}
 	cmd.Flags().DurationVar(&wait, "wait", 0, "ask again until any one broker may be replaced, for at most this long")
+	cmd.Flags().BoolVar(&levelOnly, "level-only", false, "check only the feature level; only warn if the cluster cannot be asked")
+	cmd.MarkFlagsMutuallyExclusive("level-only", "wait")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return connect.SecretIfDenied.For(cmd)
+}
+
+// checkLevel fails only if the cluster is known to be below the minimum feature level. The Helm chart runs it before each
+// upgrade, which may be the repair of a cluster that is down.
+func (a *app) checkLevel(cmd *cobra.Command) error {
+	var l featureLevels
+	err := a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error {
+		a.SkipUnresponsive(ctx)
+		return connect.Retry(ctx, a.App.App, ops.RequestTimeout/2, func(ctx context.Context) (err error) {
+			l, err = a.featureLevels(ctx, adm)
+			return err
+		})
+	})
+	switch {
+	case errors.Is(err, context.Canceled):
+		return err
+	case err != nil:
+		a.Talk("warning: the cluster's feature level is unknown: %v", err)
+	case l.isBelowMinimum():
+		return a.belowMinimum(l, command.ExitBad)
+	case l.finalized == 0:
+		a.Talk("warning: the brokers at %s tell no feature level", a.Target)
+	default:
+		a.Talk("the cluster uses feature level %d, which is high enough for this version", l.finalized)
+	}
+	return nil
 }
 
 // upgradeState is the output of `upgrade-check`.
@@ -67,10 +103,6 @@ type upgradeState struct {
 	// CanDowngrade is true while a newer feature level is not finalised, so that brokers can still go back to a
 	// version that supports only the current level.
 	CanDowngrade bool `json:"way_back_open"`
-	pendingCompaction
-	// Differences lists the defaults that differ between the brokers' config files, at feature levels where each
-	// broker uses its own.
-	Differences []string `json:"defaults_that_differ,omitempty"`
 }
 
 type replaceableBroker struct {
@@ -90,7 +122,7 @@ func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Dura
 	began := a.Streams.Clock.Now()
 	for {
 		s, err := a.upgradeState(ctx, adm)
-		if over := a.Streams.Clock.Since(began) >= wait; err != nil && (over || isDenied(err)) {
+		if over := a.Streams.Clock.Since(began) >= wait; err != nil && (over || isDenied(err) || errors.Is(err, errBelowMinimum)) {
 			return err
 		} else if err == nil && (over || s.Replaceable) {
 			if err := a.printUpgradeState(s); err != nil || s.Replaceable {
@@ -115,11 +147,12 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	if err != nil {
 		return s, err
 	}
+	if levels.isBelowMinimum() {
+		return s, a.belowMinimum(levels, command.ExitBad)
+	}
 	if err := a.fillLevels(ctx, &s, levels); err != nil {
 		return s, err
 	}
-	s.pendingCompaction = a.findPendingCompaction(ctx, adm, levels)
-	s.Differences = a.fileDifferences(ctx, adm, levels)
 	for _, member := range cluster.Brokers {
 		id, v := int32(member.ID), cluster.CanReplace(member.ID)
 		b := replaceableBroker{ID: id, Version: cluster.Statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.LevelOf(id)),
@@ -184,13 +217,7 @@ func (a *app) printUpgradeState(s upgradeState) error {
 		for _, n := range notes {
 			fmt.Fprintln(a.Streams.Out, n)
 		}
-		for _, d := range s.Differences {
-			fmt.Fprintln(a.Streams.Out, "  ! "+display.Clean(d))
-		}
 		if text := s.levelText(); text != "" {
-			fmt.Fprintln(a.Streams.Out, "\n"+text)
-		}
-		if text := s.text(false); text != "" {
 			fmt.Fprintln(a.Streams.Out, "\n"+text)
 		}
 		return nil

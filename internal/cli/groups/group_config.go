@@ -98,8 +98,7 @@ func (a *app) settingsOf(ctx context.Context, names []string) ([]groupSetting, e
 			return nil, fmt.Errorf("group %s: %s", display.Clean(r.ResourceName), display.Detailed(err, display.Deref(r.ErrorMessage)))
 		}
 		if len(r.Configs) == 0 {
-			return nil, failure.WithFix(fmt.Errorf("groups have no settings on %s yet", a.Target),
-				"After an upgrade they come with `holdfast cluster upgrade`.")
+			return nil, fmt.Errorf("groups have no settings on %s", a.Target)
 		}
 		for _, c := range r.Configs {
 			list = append(list, groupSetting{Group: r.ResourceName, Key: c.Name, Value: display.Deref(c.Value), Source: sourceOf(c.Source)})

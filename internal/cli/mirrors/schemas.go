@@ -38,17 +38,13 @@ func writeMissingSubjects(p *page, missing []cutover.Obstacle) {
 	}
 }
 
-func writeStandbyWithoutSubjects(p *page, s mirrorcall.Status, missing []cutover.Obstacle) {
+func writeStandbyWithoutSubjects(p *page, missing []cutover.Obstacle) {
 	for _, o := range missing {
 		p.Line("warning: %s.", o.String())
 	}
-	switch {
-	case len(missing) == 0:
-	case s.SetsAtPromotion:
+	if len(missing) > 0 {
 		p.Line("  Without its subjects, a planned promotion is refused, and a failover turns the validation off. " +
 			"`holdfast schema import URL` gets them.")
-	default:
-		p.Line("  Without its subjects, a promoted topic refuses every write. `holdfast schema import URL` gets them.")
 	}
 }
 

@@ -103,7 +103,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			writeLink(p, l, asked)
 			writeOmitted(p, l, wide)
 			writeFailbackWindow(p, all.Failback[l.Name], wide)
-			writeStandbyWithoutSubjects(p, told.Links[i], all.NoSubjects[l.Name])
+			writeStandbyWithoutSubjects(p, all.NoSubjects[l.Name])
 			if unseen := all.Unseen[l.Name]; unseen.Count > 0 {
 				p.Line("warning: %s.", cutover.UnseenText(unseen))
 				p.Line("  %s", cutover.UnseenFix(l.Name, unseen))

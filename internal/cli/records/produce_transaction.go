@@ -132,12 +132,9 @@ func (t *transaction) begin(ctx context.Context, cl *kgo.Client) error {
 	switch {
 	case errors.Is(err, kerr.InvalidTransactionTimeout):
 		return failure.WithFix(err, "--transaction-timeout %s is above the brokers' transaction.max.timeout.ms.", t.timeout)
-	case errors.Is(err, kerr.UnsupportedVersion):
-		return failure.WithFix(err, "After an upgrade, transactions begin to work with `holdfast cluster upgrade`.")
 	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return failure.WithFix(err, "The user needs the Write permission on this id: see `holdfast acl grant --help`, and "+
-			"--transactional-id.\n"+
-			"Brokers of a version without transactions give the same answer: `holdfast upgrade-check` shows their version.")
+			"--transactional-id.")
 	}
 	return err
 }

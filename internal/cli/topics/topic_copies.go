@@ -93,7 +93,7 @@ func goingBrokers(ctx context.Context, a *App) func() map[int32]bool {
 	return sync.OnceValue(func() map[int32]bool {
 		ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax)
 		defer cancel()
-		members, _ := ops.Members(ctx, a.Conn) // older brokers and those of another make have no stages
+		members, _ := ops.Members(ctx, a.Conn) // brokers of another make have no stages
 		going := map[int32]bool{}
 		for _, m := range members {
 			going[int32(m.ID)] = m.Stage == "draining" || m.Stage == "leaving"

@@ -3,7 +3,6 @@ package topics
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
-	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/plan"
@@ -106,26 +104,19 @@ func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leade
 		code = kerr.ElectionNotNeeded.Code
 	}
 	r := missingRecords{Topic: topic, Partition: o.partition, Leader: leader, Missing: message, Executed: o.execute, Cluster: a.Target}
-	r.kind = missingKind(reply.(*kmsg.ElectLeadersResponse), message)
+	r.kind = missingKind(reply.(*kmsg.ElectLeadersResponse))
 	return r, goOnRefused(r, kerr.ErrorForCode(code))
 }
 
-// missingKind returns the response's field Missing. An older broker sends only the message, so its phrases decide then.
-func missingKind(reply *kmsg.ElectLeadersResponse, message string) (kind int8) {
+// missingKind returns the response's field Missing.
+func missingKind(reply *kmsg.ElectLeadersResponse) int8 {
+	kind := int8(wire.MissingLocal)
 	reply.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == wire.MissingTag && len(value) == 1 {
 			kind = int8(value[0])
 		}
 	})
-	switch {
-	case kind != 0:
-		return kind
-	case strings.Contains(message, archivecall.NoneGivenUp):
-		return wire.MissingEvictedKept
-	case strings.Contains(message, archivecall.EvictedOffsets):
-		return wire.MissingEvicted
-	}
-	return wire.MissingLocal
+	return kind
 }
 
 // giveUpReplicas carries --without out. The leader is asked, so that it knows of it when the next request comes.
@@ -181,8 +172,6 @@ func goOnRefused(r missingRecords, err error) error {
 	case kerr.ElectionNotNeeded:
 		return fmt.Errorf("partition %d of %s is led by broker %d, which knows of no missing record, so nothing was given up. "+
 			"Whether the partition is whole is unknown: this command does not read it. %s", r.Partition, r.Topic, r.Leader, r.howToLook())
-	case kerr.InvalidRequest: // the question is newer than the broker
-		return fmt.Errorf("partition %d of %s is led by broker %d, which runs an older version and cannot tell what is missing: upgrade it and ask again", r.Partition, r.Topic, r.Leader)
 	default:
 		return fmt.Errorf("partition %d of %s on broker %d: %s", r.Partition, r.Topic, r.Leader, display.Detailed(err, r.Missing))
 	}

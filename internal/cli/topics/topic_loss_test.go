@@ -28,27 +28,16 @@ func TestRecover_ReportsNoLossIfEveryRecordSurvived(t *testing.T) {
 	}
 }
 
-func TestMissingKind_ReadsTheMessageOnlyOfAnOlderBroker(t *testing.T) {
-	for _, x := range []struct {
-		sent    int8
-		message string
-		want    int8
-	}{
-		{wire.MissingLocal, "offsets 0 to 9 (/evicted offsets/0.log is corrupt)", wire.MissingLocal},
-		{wire.MissingEvicted, "in other words", wire.MissingEvicted},
-		{wire.MissingEvictedKept, "in other words", wire.MissingEvictedKept},
-		{0, "offsets 0 to 9", wire.MissingLocal},
-		{0, "evicted offsets 0 to 999", wire.MissingEvicted},
-		{0, "evicted offsets 0 to 999; none of these evicted records had to be given up", wire.MissingEvictedKept},
-	} {
+func TestMissingKind_ReadsTheTaggedField(t *testing.T) {
+	for _, want := range []int8{wire.MissingLocal, wire.MissingEvicted, wire.MissingEvictedKept} {
 		sent := wire.NewElectLeadersResponse()
-		sent.Missing = x.sent
+		sent.Missing = want
 		reply := &kmsg.ElectLeadersResponse{Version: 2}
 		if err := reply.ReadFrom(sent.Append(nil, 2)); err != nil {
 			t.Fatal(err)
 		}
-		if got := missingKind(reply, x.message); got != x.want {
-			t.Errorf("kind for the field %d and the message %q = %d, want %d", x.sent, x.message, got, x.want)
+		if got := missingKind(reply); got != want {
+			t.Errorf("kind = %d, want %d", got, want)
 		}
 	}
 }

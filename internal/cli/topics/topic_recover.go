@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -115,8 +114,6 @@ type recovery struct {
 	Schemas string `json:"schemas,omitempty"`
 	// Backup says what the newest restore point has; empty: the cluster has no archive.
 	Backup string `json:"backup,omitempty"`
-	// Seeks are the commands that the groups of retention.groups need afterwards.
-	Seeks []string `json:"group_seeks,omitempty"`
 }
 
 // recoverableState is one replica as a leader to be.
@@ -159,7 +156,6 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {
 		r.From = &o.from
-		r.Seeks = a.seeksAfter(ctx, adm, topic, o.partition, r.sharedEndOf(o.from))
 		if r.Verdict, err = a.forceElection(ctx, topic, o); err != nil {
 			return fmt.Errorf("continue with broker %d: %w", o.from, err)
 		}
@@ -167,16 +163,6 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	}
 	r.Backup = a.backupOf(ctx, details[topic], o.partition)
 	return a.printRecovery(r, o)
-}
-
-// sharedEndOf is -1 where it is not known.
-func (r recovery) sharedEndOf(broker int32) int64 {
-	for _, x := range r.Replicas {
-		if x.Broker == broker {
-			return x.shared
-		}
-	}
-	return -1
 }
 
 // lossOfTransactions says what it means for transactions if a topic loses records, unless the cluster has never had one.
@@ -305,9 +291,6 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.Backup != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Backup)
-		}
-		if len(r.Seeks) > 0 {
-			fmt.Fprintf(out, "\n%s\n  %s\n", seeksText, strings.Join(r.Seeks, "\n  "))
 		}
 		switch {
 		case r.Executed:

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 )
@@ -56,14 +54,6 @@ func TestRecovery_NamesTheCluster(t *testing.T) {
 		if n := strings.Count(out.String(), "Partition 0 of orders on "+cluster); n != 2 {
 			t.Errorf("executed %v: the cluster is named %d times, want 2:\n%s", executed, n, out.String())
 		}
-	}
-}
-
-// A leader of an older version does not know the question.
-func TestRecovery_OlderLeader(t *testing.T) {
-	r := missingRecords{Topic: "orders", Partition: 1, Leader: 2, Missing: "unknown kind of election"}
-	if err := goOnRefused(r, kerr.InvalidRequest); err == nil || !strings.Contains(err.Error(), "broker 2, which runs an older version") {
-		t.Errorf("%v", err)
 	}
 }
 

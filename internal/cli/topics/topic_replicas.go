@@ -63,7 +63,7 @@ func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers ka
 			p.addReplicas(list[i].Topic, list[i].Durability == pageCacheMode, reports, live)
 		}
 	}
-	unknown.addReplicas(list, open)
+	unknown.addReplicas(list)
 	return open
 }
 

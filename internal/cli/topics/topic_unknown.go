@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -81,13 +80,10 @@ func (u *missingInfo) addSizes(list []DescribedTopic, failed error) {
 	})
 }
 
-func (u *missingInfo) addReplicas(list []DescribedTopic, endpoints []ops.Door) {
+func (u *missingInfo) addReplicas(list []DescribedTopic) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
-			if r.silent == nil || errors.Is(r.silent, errDown) || errors.Is(r.silent, ops.ErrDenied) {
-				continue
-			}
-			if !slices.ContainsFunc(endpoints, func(d ops.Door) bool { return d.Broker == r.Broker && d.Older }) {
+			if r.silent != nil && !errors.Is(r.silent, errDown) && !errors.Is(r.silent, ops.ErrDenied) {
 				return fmt.Errorf("broker %d: %w", r.Broker, r.silent)
 			}
 		}

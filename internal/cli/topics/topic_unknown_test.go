@@ -2,7 +2,6 @@ package topics
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 
@@ -16,14 +15,14 @@ import (
 func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 	list := []DescribedTopic{{Topic: "t", Partitions: []describedPartition{
 		{Leader: -1, States: []describedReplica{{Broker: 1, silent: errDown}}},
-		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, silent: errors.New("it has no admin listener")}}},
+		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, silent: ops.ErrDenied}}},
 		{Leader: 3, States: []describedReplica{{Broker: 3, silent: healthcheck.ErrNoAnswer}}},
 	}}}
 	var u missingInfo
 	u.addSizes(list, nil)
 	u.addSizes(list, &kadm.AuthError{Err: kerr.ClusterAuthorizationFailed})
 	u.addSizes(list, context.DeadlineExceeded)
-	u.addReplicas(list, []ops.Door{{Broker: 2, Older: true}, {Broker: 3}})
+	u.addReplicas(list)
 	const want = "the sizes of 1 of 3 partitions are unknown: no answer in time\n" +
 		"replicas of 1 of 3 partitions are unknown: broker 3: it does not answer"
 	if got := strings.Join(u, "\n"); got != want {

@@ -190,14 +190,6 @@ var (
 
 // These kinds are in the section "Upgrades".
 var (
-	OlderDurability = upgrades.declare(Kind{Code: "older-durability", Severity: Problem,
-		Lines:   []string{"runs an older version with durability=page-cache"},
-		Meaning: "The broker acknowledges before the fsync.",
-		Remedy:  "Upgrade it, or run `cluster config set durability=fsync --broker N`."})
-	OlderBrokerUnchecked = upgrades.declare(Kind{Code: "older-broker-unchecked", Severity: Warning,
-		Lines:   []string{"the state of broker ... is unknown"},
-		Meaning: "Its older version reports only on `admin.listen`.",
-		Remedy:  "Upgrade it, or make that address reachable."})
 	UpgradeUnfinished = upgrades.declare(Kind{Code: "upgrade-unfinished", Severity: Warning,
 		Lines:   []string{"feature level ... waits to be finalised", "an upgrade is not finished"},
 		Meaning: "New features are not enabled yet.",

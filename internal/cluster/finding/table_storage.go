@@ -21,10 +21,6 @@ var (
 	Slow = disks.declare(Kind{Code: "slow", Severity: Warning, Check: "slow broker", Cause: "slow",
 		Meaning: "Writes wait for a slow broker that is [not demoted](health.md#slow-brokers).",
 		Remedy:  "Check its disk and network."})
-	SlowBeforeUpgrade = disks.declare(Kind{Code: "slow-before-upgrade", Severity: Warning,
-		Check: "slow broker", Cause: "slow-before-upgrade",
-		Meaning: "Only the feature level keeps a slow broker from being demoted.",
-		Remedy:  "If it is just distant, raise `slow.broker.ms` before `cluster upgrade`."})
 	DiskFull = disks.declare(Kind{Code: "disk-full", Severity: NotReady,
 		Check: "disk space", Cause: "disk-full", Alert: "HoldfastDiskFull",
 		Meaning: "The broker takes no writes.",

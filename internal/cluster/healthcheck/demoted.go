@@ -72,20 +72,16 @@ var notDemoted = map[slowbroker.Reason]string{
 	slowbroker.OnlyController: "It holds no partitions, so only changes of metadata may wait for it",
 	slowbroker.AnotherDemoted: "It is not demoted, because another broker is",
 	slowbroker.Promoted:       "It is not demoted, because it was promoted less than an hour ago",
-	slowbroker.NotUpgraded:    "It will be demoted after `holdfast cluster upgrade`, unless slow.broker.ms is raised",
 }
 
 // SlowBroker returns the controller's warning about a broker that is slow or unreachable but not demoted.
 func SlowBroker(f slowbroker.Finding) finding.Finding {
 	what, takes := slowPart(f.Delays)
-	kind, text := finding.Slow, fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])
+	text := fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])
 	if f.CutOff {
 		text = fmt.Sprintf("most other brokers cannot reach broker %d. %s", f.Broker, notDemoted[f.Reason])
 	}
-	if f.Reason == slowbroker.NotUpgraded {
-		kind = finding.SlowBeforeUpgrade
-	}
-	return kind.New(text).About(fmt.Sprint(f.Broker))
+	return finding.Slow.New(text).About(fmt.Sprint(f.Broker))
 }
 
 // collectImpaired records the brokers that are demoted or have a hung disk, whose own messages already explain why

@@ -7,8 +7,7 @@
 //
 // # Invariants
 //
-//  1. An unknown state never counts as healthy, and it blocks the replacement of a broker. The exception is a
-//     broker of an older version, whose unknown state is only a warning.
+//  1. An unknown state never counts as healthy, and it blocks the replacement of a broker.
 //  2. Each message names its subject, the cause and, if there is one, the command that helps.
 //  3. A message is one line, regardless of how many partitions it concerns.
 //  4. The operator is asked to wait only if waiting can help. An outage that occurs whenever the broker stops is

@@ -166,8 +166,6 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	case errors.Is(b.Silent, ErrNoAnswer) && !b.Unlisted:
 		h.add(finding.BrokerUnresponsive, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID,
 			b.Address)
-	case b.Silent != nil && b.Older:
-		h.add(finding.OlderBrokerUnchecked, "the state of %s is unknown: %s", b.name(), b.Silent)
 	case b.Silent != nil:
 		h.add(finding.NotChecked, "%s has not reported its state: %s", b.name(), b.Silent)
 	}
@@ -210,7 +208,7 @@ func (h *Health) check(b Broker, c finding.Finding) {
 	case c.Kind == finding.Demoted:
 		h.add(c.Kind, "%s; %s", c.Text, describeDemotedLag(h.demotedLag))
 	// The controller reports these about another broker, so the reporter's name is omitted.
-	case c.Kind == finding.Slow, c.Kind == finding.SlowBeforeUpgrade, c.Kind == finding.HoldsWeakAcks:
+	case c.Kind == finding.Slow, c.Kind == finding.HoldsWeakAcks:
 		h.Findings = append(h.Findings, c)
 	case c.Kind.IsClusterWide:
 		h.addOnce(c)
@@ -274,7 +272,7 @@ func (h *Health) controllers(c *Cluster) {
 		at := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
 		switch {
 		case x.Up && at < 0 && x.Address != "":
-			h.add(finding.OlderBrokerUnchecked, "the state of controller %d is unknown: the brokers run an older version", x.ID)
+			h.add(finding.NotChecked, "controller %d has not reported its state: no broker lists it", x.ID)
 		case at >= 0 && c.Brokers[at].isUnavailable(): // This member's outage was already reported with the brokers.
 		case x.Stranded:
 			h.add(finding.VoteStranded,

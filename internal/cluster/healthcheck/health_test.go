@@ -1,7 +1,6 @@
 package healthcheck_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -99,9 +98,6 @@ func TestHealth_Brokers(t *testing.T) {
 					"advertised.listeners to an address that clients can reach; if not, it is down"}}},
 		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, Listens: true}, []line{{problem,
 			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
-		{healthcheck.Broker{ID: 4, Silent: errors.New("it has no admin listener"), Listens: true, Older: true},
-			[]line{{warning,
-				"the state of broker 4 is unknown: it has no admin listener"}}},
 		{check(finding.DiskHangs.New("full")), []line{{finding.NotReady, "broker 4, disk: full"}}},
 		{check(finding.LogsClosed.New("rot").As(finding.Warning)), []line{{warning, "broker 4, logs: rot"}}},
 		{check(finding.CorruptData.New("corrupt")), []line{{problem,

@@ -51,11 +51,6 @@ func TestJudge_WhatStatusZeroGuarantees(t *testing.T) {
 		{"three brokers", 3, 3, func(cluster) {}, true, ""},
 		{"no report", 3, 3, func(c cluster) { c.Brokers[1].Silent, c.Brokers[1].Listens = errors.New("why"), true }, false,
 			"broker 2 has not reported its state: why"},
-		{"no report of an older version", 3, 3,
-			func(c cluster) {
-				c.Brokers[1].Silent, c.Brokers[1].Listens, c.Brokers[1].Older = errors.New("why"), true, true
-			}, true,
-			"the state of broker 2 is unknown: why"},
 		{"a controller without a vote is silent", 3, 3, controller(healthcheck.Broker{Silent: healthcheck.ErrNoAnswer}), false,
 			"controller 7 has not reported its state: it does not answer"},
 		{"it is fenced", 3, 3, controller(healthcheck.Broker{Fenced: true}), false,

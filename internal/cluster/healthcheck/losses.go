@@ -58,7 +58,7 @@ func OpenTails(image *meta.Image) (c finding.Finding) {
 // UnreportedTails warns about log tails that this broker has set aside in the directory `kept`, and that are not in
 // the loss ledger. If `restored` is true, a leader seems to have been restored from a backup, and the check reports
 // a problem.
-func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) (c finding.Finding) {
+func UnreportedTails(places []string, restored bool, kept string) (c finding.Finding) {
 	if len(places) == 0 {
 		return c
 	}
@@ -68,9 +68,6 @@ func UnreportedTails(image *meta.Image, places []string, restored bool, kept str
 			ListNames(places)).As(finding.Problem)
 	}
 	c.Text += "They are in " + kept
-	if image.FeatureLevel() < meta.LevelKeepsKnown {
-		c.Text += "; move them away to end this message, or run `holdfast cluster upgrade` to get them into the loss ledger"
-	}
 	return c
 }
 

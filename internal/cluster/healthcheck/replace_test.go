@@ -86,9 +86,9 @@ func TestReplace_SaysManyInFewLines(t *testing.T) {
 	}
 }
 
-// Every feature level from LevelReplication on has a description of the features that it enables.
+// Every feature level above the minimum has a description of what it brings.
 func TestBrings(t *testing.T) {
-	for level := meta.LevelReplication; level <= meta.FeatureLevelMax; level++ {
+	for level := meta.MinServingLevel + 1; level <= meta.FeatureLevelMax; level++ {
 		if len(healthcheck.LevelFeatures(int(level))) == 0 {
 			t.Errorf("level %d brings nothing", level)
 		}

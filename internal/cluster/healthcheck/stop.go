@@ -166,9 +166,7 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 	for _, b := range c.Brokers {
 		// The metadata may still show this unresponsive broker as live and in sync.
 		if !j.stops(b.ID) && !b.Fenced && b.Silent != nil {
-			k := unanswered
-			k.permanent = b.Older && !b.isUnavailable() // An older broker can report its state only after it has been upgraded.
-			j.add(k, "%s has not reported its state: %s", b.name(), b.Silent)
+			j.add(unanswered, "%s has not reported its state: %s", b.name(), b.Silent)
 		}
 	}
 	for _, id := range j.ids {
@@ -188,7 +186,7 @@ func (j *stopChecker) voters(c *Cluster) {
 	}
 	var up, missing []kafka.BrokerID
 	for _, x := range c.Controllers {
-		_, listed := j.members[x.ID] // Older brokers do not list controller-only members.
+		_, listed := j.members[x.ID] // Apache Kafka does not list controller-only members.
 		switch {
 		case j.stops(x.ID), x.Stranded: // A removed voter still appears to be up for a few seconds after its last fetch.
 		case x.Up && !x.Behind && (j.stays(x.ID) || !listed && x.Address != ""):

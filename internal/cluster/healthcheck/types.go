@@ -45,9 +45,6 @@ type Broker struct {
 	LookupError string
 	// Relayed is true if the broker did not answer at its address, but reported its status through another broker.
 	Relayed bool
-	// Older is true if the broker runs an older version, whose status may be unobtainable even though the broker is
-	// healthy.
-	Older bool
 	// Unlisted is true if the broker is not advertised to clients, so that only other brokers can reach it.
 	Unlisted bool
 	// LacksListener is true if the broker is not advertised because it lacks the listener through which the cluster

@@ -115,9 +115,6 @@ func (l Link) PlanSalvageOf(ctx context.Context, status mirrorcall.Status, topic
 			}
 		}
 	}
-	if len(plan) == 0 && topics.IsAll() && status.Controller.LateOffsets > 0 {
-		return nil, failure.WithFix(errors.New("late records are saved from feature level 21 on"), "Run `holdfast cluster upgrade` first.")
-	}
 	for i := range plan {
 		_, err := l.saveStep(ctx, plan[i].Loss, true)
 		plan[i].Error = causeOf(err)

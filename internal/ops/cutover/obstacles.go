@@ -183,11 +183,7 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 	wanted := config.MirrorSettings(settings, t.Phase == standbyPhase)
 	for _, key := range config.MirroredKeys(t.Phase == standbyPhase) {
 		if wanted[key] != t.Settings[key] {
-			o := obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key])
-			if config.IsSchemaValidationKey(key) && t.Settings[key] == "" {
-				o.Text += "; it is not copied while `holdfast cluster upgrade` is due"
-			}
-			list = append(list, o)
+			list = append(list, obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key]))
 		}
 	}
 	unchecked := uncheckedOf(t.Losses)

@@ -546,7 +546,7 @@ func (l Link) submitPromotion(ctx context.Context, r Promotion, p *PromotionPlan
 		}
 		p.Topics = p.promotedTopics(r)
 	}
-	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, PauseDeletion: p.KeepsPause && p.scope.status.SetsAtPromotion}
+	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, PauseDeletion: p.KeepsPause}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.PromotedTopic{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
 			Groups: p.Topics[i].Groups, GroupsMax: p.snapshot.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t),

@@ -123,7 +123,7 @@ func (l Link) StandbyWithoutSubjects(ctx context.Context, status mirrorcall.Stat
 func (l Link) planUnvalidated(ctx context.Context, p *PromotionPlan) {
 	p.unvalidated = map[string][]schema.Part{}
 	for _, m := range l.findMissingSubjects(ctx, p.scope.topics) {
-		if m.err != nil || !p.scope.status.SetsAtPromotion {
+		if m.err != nil {
 			p.NoSubjects = append(p.NoSubjects, m.obstacle())
 			continue
 		}

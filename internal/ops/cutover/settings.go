@@ -87,15 +87,12 @@ func (l Link) planSettings(ctx context.Context, r Promotion, p *PromotionPlan) {
 	if !r.Force {
 		p.SourcePaused = mirrorcall.IsPaused(p.snapshot.settings) || l.isOlderSourcePaused(ctx, p.snapshot.settings[p.scope.topics[0].Name])
 	}
-	p.KeepsPause = p.SourcePaused && (here.Paused || here.SetsAtPromotion && !here.OtherTopics)
+	p.KeepsPause = p.SourcePaused && (here.Paused || !here.OtherTopics)
 	switch {
 	case p.KeepsPause:
 		p.Warnings = append(p.Warnings, policy.PauseKept)
-	case p.SourcePaused && here.OtherTopics:
-		p.Warnings = append(p.Warnings, policy.PauseNotKept)
 	case p.SourcePaused:
-		p.Warnings = append(p.Warnings, "deletion is paused at the source, and below feature level 33 a promotion does not keep "+
-			"that. First run `holdfast cluster config set deletion.paused=true`")
+		p.Warnings = append(p.Warnings, policy.PauseNotKept)
 	}
 	for _, t := range p.scope.topics {
 		p.Warnings = append(p.Warnings, settingWarnings(t, p.snapshot.settings[t.Name])...)

@@ -48,7 +48,7 @@ func (l Link) planRaiseToStarts(ctx context.Context, topics []mirrorcall.Topic) 
 func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaderStatuses) ([]GroupMigration, error) {
 	var unread []GroupMigration
 	positions, err := l.groupOffsets(ctx, namesOf(topics))
-	// Fall back to OffsetFetch for an older broker. This needs a user login, because a connection that uses the
+	// Fall back to OffsetFetch if the call fails. This needs a user login, because a connection that uses the
 	// broker secret would see no groups.
 	if err != nil && l.Conn.Secret.IsZero() {
 		positions, unread, err = l.fetchGroupOffsets(ctx)

@@ -55,13 +55,9 @@ func (w Failback) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall
 		return status, nil, err
 	}
 	topics := slices.DeleteFunc(w.Topics.Among(status), mirrorcall.Topic.IsCopying)
-	switch {
-	case len(topics) == 0:
+	if len(topics) == 0 {
 		err = failure.WithFix(fmt.Errorf("link %s has no promoted topic among the chosen ones", status.Name),
 			"`%s` lists its topics. A mirror needs no failback: the source has all of it.", cutover.StatusCommand(status.Name))
-	case len(topics[0].Failback.Epochs) == 0:
-		err = failure.WithFix(errors.New("a broker of this cluster is too old for a failback"),
-			"Upgrade all brokers, and run `holdfast cluster upgrade`.")
 	}
 	return status, topics, err
 }

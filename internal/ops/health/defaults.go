@@ -2,16 +2,11 @@ package health
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/finding"
-	"holdfast/internal/cluster/healthcheck"
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
@@ -19,17 +14,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// clusterDefaults holds a cluster's topic defaults as reported by its running brokers. Older broker versions report
-// them too.
+// clusterDefaults holds a cluster's topic defaults as reported by its running brokers.
 type clusterDefaults struct {
 	policy.Defaults
 	paused bool
-	Unseen []int32 // Unseen lists the registered brokers that did not respond.
 }
 
-// FetchDefaults reads the topic defaults from the settings of every running broker. `level` is the cluster's
-// current feature level.
-func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int) (seen clusterDefaults, err error) {
+// FetchDefaults reads the topic defaults from the settings of every running broker. `stores` is true if the cluster
+// stores its defaults in the metadata, which Apache Kafka does not.
+func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, stores bool) (seen clusterDefaults, err error) {
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
 		return seen, err
@@ -40,18 +33,13 @@ func FetchDefaults(ctx context.Context, a *ops.Conn, adm *kadm.Client, level int
 	for _, id := range brokers.NodeIDs() {
 		resource, failed := all.On(strconv.Itoa(int(id)), nil)
 		if failed = display.CmpOr(failed, resource.Err); failed != nil {
-			err, seen.Unseen = display.CmpOr(err, failed), append(seen.Unseen, id)
+			err = display.CmpOr(err, failed)
 			continue
 		}
-		seen.addBroker(kafka.BrokerID(id), resource.Configs, level >= int(meta.LevelDeletion))
+		seen.addBroker(kafka.BrokerID(id), resource.Configs, stores)
 	}
 	if len(seen.Hosts) == 0 {
 		return seen, err
-	}
-	for _, b := range a.Registered(ctx) {
-		if !slices.Contains(brokers.NodeIDs(), b.NodeID) {
-			seen.Unseen = append(seen.Unseen, b.NodeID)
-		}
 	}
 	return seen, nil
 }
@@ -85,27 +73,4 @@ func (s *clusterDefaults) addBroker(id kafka.BrokerID, configs []kadm.Config, st
 			s.Stored[key] = value
 		}
 	}
-}
-
-// durabilityStalls returns a problem for each older-version broker whose durability setting blocks writes. Those
-// brokers cannot report this themselves.
-func durabilityStalls(ctx context.Context, a *ops.Conn, adm *kadm.Client, brokers []healthcheck.Broker) (reasons []finding.Finding) {
-	var older []kafka.BrokerID
-	for _, b := range brokers {
-		if b.Older && !b.OnlyController {
-			older = append(older, b.ID)
-		}
-	}
-	if len(older) == 0 {
-		return nil
-	}
-	seen, err := FetchDefaults(ctx, a, adm, int(meta.LevelCompaction)) // An older broker supports no higher feature level.
-	if err != nil {
-		// Missing information about an older version is always only a warning.
-		return []finding.Finding{finding.OlderBrokerUnchecked.New(fmt.Sprint("whether the brokers agree on durability is unknown: ", err))}
-	}
-	for _, line := range seen.DurabilityWarnings(func(id kafka.BrokerID) bool { return slices.Contains(older, id) }) {
-		reasons = append(reasons, finding.OlderDurability.New(line))
-	}
-	return reasons
 }

@@ -82,7 +82,6 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		return Health{}, err
 	}
 	v := s.Evaluate()
-	v.Findings = append(v.Findings, durabilityStalls(ctx, a, adm, s.Brokers)...)
 	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillUnresponsive() {
 			v.Findings = append(v.Findings,

@@ -18,8 +18,6 @@ func LossLedger(ctx context.Context, endpoints []ops.Door, name string) ([]repor
 	var silent []string
 	for _, r := range ops.ReadEach(ctx, endpoints, report.LossesRoute) {
 		switch {
-		case r.Err != nil && r.From.Older:
-			silent = append(silent, fmt.Sprintf("broker %d: it runs an older version, which has none", r.From.Broker))
 		case r.Err != nil:
 			silent = append(silent, fmt.Sprintf("broker %d: %v", r.From.Broker, r.Err))
 		case newest == nil || r.Value.Offset > newest.Offset:
@@ -27,12 +25,9 @@ func LossLedger(ctx context.Context, endpoints []ops.Door, name string) ([]repor
 		}
 	}
 	slices.Sort(silent)
-	switch {
-	case newest == nil:
+	if newest == nil {
 		return nil, fmt.Errorf("no broker of %s has shown the loss ledger: %s", name,
 			cmp.Or(strings.Join(silent, "; "), "this command is for clusters of Holdfast"))
-	case !newest.Kept: // Return an error, because an empty list would claim that nothing was lost.
-		return nil, fmt.Errorf("%s keeps no loss ledger yet: when every broker runs this version, run `holdfast cluster upgrade`", name)
 	}
 	return newest.Entries, nil
 }

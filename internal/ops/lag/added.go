@@ -68,7 +68,7 @@ type SkipCause int
 const (
 	NotCommitted  SkipCause = iota // NotCommitted means that members subscribe to the topic, but the group has not committed there.
 	NoMembership                   // NoMembership means that the group has offsets in the topic, but no member is known to have joined.
-	NotGuaranteed                  // NotGuaranteed means that the cluster is below meta.LevelGuards, or is not Holdfast.
+	NotGuaranteed                  // NotGuaranteed means that the cluster is not Holdfast.
 )
 
 // Unprotected is a consumer group that reads a topic, and may skip the first records of a partition that is added
@@ -136,7 +136,7 @@ func (s Source) protectsAdded(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	return slices.ContainsFunc(answer.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-		return f.Name == meta.FeatureName && f.MaxVersionLevel >= int16(meta.LevelGuards)
+		return f.Name == meta.FeatureName
 	}), kerr.ErrorForCode(answer.ErrorCode)
 }
 
@@ -145,7 +145,7 @@ var skipReasons = [...]string{
 	NotCommitted: "the group has not committed in this topic yet",
 	NoMembership: "no member is known to have joined the group in this cluster. Consumers that subscribe to the topic are " +
 		"protected, but consumers that assign partitions themselves are not",
-	NotGuaranteed: "only a Holdfast cluster that `holdfast cluster upgrade` has brought to feature level 25 prevents that",
+	NotGuaranteed: "only a Holdfast cluster prevents that",
 }
 
 // SkipWarnings returns one warning for each cause for which groups of `all` may skip the first records of partitions

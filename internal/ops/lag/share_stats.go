@@ -33,8 +33,7 @@ type Bounds struct {
 	ExpiredAtMost bool `json:"expired_at_most,omitempty"`
 }
 
-// Attempts holds the retry statistics of a share group. They are Unknown if the leader runs an older version or a
-// feature level below 22.
+// Attempts holds the retry statistics of a share group. They are Unknown if the leader does not report them.
 type Attempts struct {
 	Paused int64 `json:"paused"` // Paused is how many of the waiting records are in a retry backoff.
 	// ExpiredLocks counts the deliveries that were not acknowledged before the lock expired.

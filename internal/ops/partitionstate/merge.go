@@ -88,7 +88,7 @@ type Replica struct {
 }
 
 // Merge combines the metadata `listed` with the reports. `down` lists the brokers that are not running. `pageCache` is
-// the topic's durability setting, which older brokers do not report.
+// the topic's durability setting, which is needed if no replica reports it.
 func (r Reports) Merge(listed healthcheck.Partition, down []int32, pageCache bool) Partition {
 	p, reports := Partition{Partition: listed, PageCache: pageCache}, r.replicas[listed.TopicPartition]
 	for _, own := range reports {

@@ -22,8 +22,7 @@ type CreationRequest struct {
 }
 
 // LowReplication warns that a new topic gets too few replicas. The broker's warning is preferred, because the
-// broker applies the defaults and also counts brokers that are down. Older versions and Apache Kafka send no
-// warning.
+// broker applies the defaults and also counts brokers that are down. Apache Kafka sends no warning.
 type LowReplication struct {
 	Warning string // Warning is the broker's warning text.
 	Single  bool   // Single is true if the broker sent no warning and the replication factor is 1.

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/config"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 )
@@ -186,7 +185,6 @@ type unreadGroups struct {
 	mayHaveOffsets bool                // mayHaveOffsets is false if no listed group has offsets in any of the topics.
 	unknown        error
 	unchecked      error // unchecked says why it is unknown whether all groups were listed.
-	isUntagged     bool  // see listing.Coverage
 }
 
 func (g *unreadGroups) addGapsTo(gaps *Gaps) {
@@ -196,20 +194,11 @@ func (g *unreadGroups) addGapsTo(gaps *Gaps) {
 	}
 }
 
-// addOlderReleaseTo notes what Holdfast 0.6.0 cannot report. The settings of a topic tell it from Kafka, whose groups have no
-// implied offsets.
-func (g *unreadGroups) addOlderReleaseTo(gaps *Gaps, topic Settings) {
-	if _, isHoldfast := topic.Values[config.AcksPolicyKey]; isHoldfast && g.isUntagged {
-		gaps.Unchecked = append(gaps.Unchecked, "stopped groups that read an earlier topic of this name, which these brokers cannot report")
-	}
-}
-
 // unreadIn finds the groups that have not read the deleted records, among those that the user may describe. It fetches
 // the offsets of each group once, however many topics there are.
 func unreadIn(ctx context.Context, cl *kgo.Client, topics ...topicLoss) unreadGroups {
 	groups, err := listGroups(ctx, cl)
-	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil, unknown: err, unchecked: groups.Unchecked,
-		isUntagged: groups.Untagged}
+	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil, unknown: err, unchecked: groups.Unchecked}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
 	all := groups.Names()

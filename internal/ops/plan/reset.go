@@ -61,7 +61,7 @@ func (s GroupOffsetState) AsShare(ctx context.Context, adm *kadm.Client) (GroupO
 	}
 	if _, err := sharesettings.Describe(ctx, adm, s.Group); sharesettings.IsUnsupported(err) {
 		return s, failure.WithFix(errors.New("this cluster has no share groups yet"),
-			"They come when every broker runs a version that has them, with `holdfast cluster upgrade`.")
+			"They need Holdfast, or a version of Apache Kafka in which they are enabled.")
 	}
 	s.IsShare = true
 	return s, nil

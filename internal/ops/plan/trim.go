@@ -109,7 +109,6 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 	found := unreadIn(ctx, conn.Client, topicLoss{q.Topic, lost, t.Waiting.Groups})
 	t.Unread = found.byTopic[q.Topic]
 	found.addGapsTo(&t.Gaps)
-	found.addOlderReleaseTo(&t.Gaps, settings)
 	t.addUnlistedGroups(permissionsOf(ctx, conn))
 	return t, nil
 }

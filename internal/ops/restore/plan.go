@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/serving/report"
 )
@@ -129,16 +127,5 @@ func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archiveca
 	case a.Plan == nil:
 		return archivecall.Plan{}, errors.New("the broker has answered without a plan")
 	}
-	return *a.Plan, r.checkHonoured(*a.Plan)
-}
-
-// checkHonoured returns an error if the plan ignores the requested topic id or throttle. Older brokers silently
-// ignore options that they do not know.
-func (r Request) checkHonoured(p archivecall.Plan) error {
-	isOther := func(t archivecall.PlannedTopic) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
-	if slices.ContainsFunc(p.Topics, isOther) || r.Options.Throttle != nil && *r.Options.Throttle != p.Throttle {
-		return failure.WithFix(errors.New("the broker runs an older version, whose restores know neither ids nor a throttle"),
-			"Upgrade the cluster, or leave out --id and --throttle.")
-	}
-	return nil
+	return *a.Plan, nil
 }

@@ -104,10 +104,10 @@ func validValues(k config.Key) []string {
 		}
 	}
 	return slices.DeleteFunc(values, func(v string) bool {
-		// Every release in a test must accept the value. One below k.Least would only repeat that bound.
+		// A value below k.Least would only repeat that bound.
 		parsed, err := k.Parse(v)
 		written, _ := config.ParseValue(k.Type, v) // Parse has the same error.
-		return err != nil || written.Int < parsed.Int || config.OlderReleasesRefuse(k.Name, v)
+		return err != nil || written.Int < parsed.Int
 	})
 }
 
