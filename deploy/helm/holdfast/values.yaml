@@ -182,6 +182,8 @@ settings:
 #   onUpgrade  in every `helm upgrade`
 #   always     also in the output of `helm template`, as Argo CD needs it
 #   never      for settings that name files which only a broker's pod has
+# Another job refuses an upgrade if the running cluster's feature level is too low for the new
+# image. It follows "always", but ignores "never".
 checkSettings: onUpgrade
 
 # Brokers do without a limit of CPU. The memory limit counts for what the broker keeps in

@@ -51,6 +51,26 @@ func TestChart_CheckOfTheSettings(t *testing.T) {
 	}
 }
 
+// A job checks the feature level before any other hook runs, unless the image has no minimum level. It must start even
+// if there is no cluster yet.
+func TestChart_CheckOfTheFeatureLevel(t *testing.T) {
+	jobs := install(t, "checkSettings=always").jobs
+	if len(jobs) != 2 || jobs[1].Annotations["helm.sh/hook"] != "pre-upgrade" || jobs[1].Annotations["helm.sh/hook-weight"] != "-3" {
+		t.Fatalf("want a second job, which is the first pre-upgrade hook: %v", jobs)
+	}
+	pod := jobs[1].Spec.Template.Spec
+	want := []string{"upgrade-check", "--level-only", "--command-config=/etc/holdfast/settings/admin.properties"}
+	if got := pod.Containers[0].Args; !slices.Equal(got, want) {
+		t.Errorf("the job runs %q, want %q", got, want)
+	}
+	if optional := pod.Volumes[0].Projected.Sources[0].ConfigMap.Optional; optional == nil || !*optional {
+		t.Error("the job needs a ConfigMap that may not exist")
+	}
+	if jobs := install(t, "checkSettings=always,image.tag=0.7.0").jobs; len(jobs) != 1 {
+		t.Errorf("%d jobs for an image that lacks the flag, want only the check of the settings", len(jobs))
+	}
+}
+
 func TestChart_TellsBrokersTheirNode(t *testing.T) {
 	if !slices.ContainsFunc(install(t).sets[0].Spec.Template.Spec.Containers[0].Env, func(e core.EnvVar) bool {
 		return e.Name == "HOLDFAST_MACHINE_NAME" && e.ValueFrom.FieldRef.FieldPath == "spec.nodeName"

@@ -67,6 +67,7 @@ func TestDebianPackage(t *testing.T) {
 	s.run(t, "rm -r "+data+"/*")
 	s.copyIn(t, filepath.Join(rig.Root(), "tests/brokers/testdata/level3/level3.tar.gz"), "/older.tar.gz")
 	s.run(t, "tar -xzf /older.tar.gz -C "+data+" && chown -R holdfast: "+data)
+	s.run(t, "echo metadata.migrate=true >> "+settings)
 	unit = s.start(t)
 	s.want(t, "420", "holdfast consume orders -o :end -f '%v\\n' | sort -u | wc -l")
 	s.run(t, "seq 30 | holdfast produce orders")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -17,36 +18,24 @@ import (
 	"holdfast/tests/harness/stores"
 )
 
-// olderRelease is a release from which a cluster is upgraded.
-type olderRelease struct {
-	version, commit string
-	level           int  // the newest feature level that the release knows
-	hasBackups      bool // the release has backups and a schema registry
-	hasTiering      bool
+// build identifies the program of a broker. Between two releases, only the level tells this build from the last release.
+type build struct {
+	version string
+	level   meta.FeatureLevel // the newest feature level that it knows
 }
+
+var (
+	lastRelease = build{"0.7.0", meta.MinServingLevel}
+	thisBuild   = build{cli.Version, meta.FeatureLevelMax}
+)
 
 // The test follows docs/guide/upgrade.md with the .deb on three Debian systems, while clients write and read. The
 // cluster is upgraded, rolled back, upgraded again and finalised. After each step, all earlier records, schemas and
 // backups must be readable, including the records that the other version has evicted.
 func TestPackageUpgradesCluster(t *testing.T) {
-	for _, old := range []olderRelease{
-		{version: "0.2.0", commit: rig.BeforeDemotion, level: 12},
-		{version: "0.3.0", commit: rig.SchemasRelease, level: 24, hasBackups: true},
-		{version: "0.4.0", commit: rig.TieringRelease, level: 28, hasBackups: true, hasTiering: true},
-		{version: "0.5.0", commit: rig.BeforeBrokerTLS, level: 28, hasBackups: true, hasTiering: true},
-		{version: "0.6.0", commit: rig.SchemaChecksRelease, level: 32, hasBackups: true, hasTiering: true},
-	} {
-		t.Run(old.commit[:8], func(t *testing.T) { upgradeCluster(t, old) })
-	}
-}
-
-func upgradeCluster(t *testing.T, old olderRelease) {
 	began, seed := time.Now(), rig.Seed(t)
-	c := installCluster(t, old)
-	topics := []rig.Topic{{Name: "orders", Partitions: 6, Replicas: 3}}
-	if old.hasTiering {
-		topics = append(topics, tieredTopic)
-	}
+	c := installCluster(t)
+	topics := []rig.Topic{{Name: "orders", Partitions: 6, Replicas: 3}, tieredTopic}
 	rig.CreateTopics(t, rig.NewClient(t, c.brokers), topics...)
 	ledger := rig.NewLedger()
 	load := rig.StartLoad(t, c.brokers, ledger, seed,
@@ -57,25 +46,21 @@ func upgradeCluster(t *testing.T, old olderRelease) {
 	var backups []backup
 	var evicted int64
 	for _, step := range []func(){
-		func() { c.machines[0].wantVersions(t, old.version, 3) },
-		func() { c.replace(t, load, old.version, cli.Version, "--refuse-downgrade -i /new.deb") },
-		func() { c.replace(t, load, cli.Version, old.version, "-i /old.deb") },
-		func() { c.replace(t, load, old.version, cli.Version, "--refuse-downgrade -i /new.deb") },
-		func() { c.finalise(t, old.level) },
+		func() { c.machines[0].wantVersions(t, lastRelease, 3) },
+		func() { c.replace(t, load, lastRelease, thisBuild, "--refuse-downgrade -i /new.deb") },
+		func() { c.replace(t, load, thisBuild, lastRelease, "-i /old.deb") },
+		func() { c.replace(t, load, lastRelease, thisBuild, "--refuse-downgrade -i /new.deb") },
+		func() { c.finalise(t) },
 	} {
 		load.Resume()
 		step()
 		must(t, load.WaitAcks(500, time.Minute))
-		if old.hasBackups {
-			backups = c.machines[0].checkBackups(t, backups)
-		}
-		if old.hasTiering {
-			evicted = c.awaitEviction(t)
-		}
+		backups = c.machines[0].checkBackups(t, backups)
+		evicted = c.awaitEviction(t)
 		must(t, load.Pause(time.Minute))
 		must(t, rig.Audit(c.brokers, ledger, topics, time.Minute))
 	}
-	c.machines[0].wantVersions(t, cli.Version, 3)
+	c.machines[0].wantVersions(t, thisBuild, 3)
 	report := ledger.Report()
 	if !report.OK() || len(load.Complaints()) > 0 {
 		t.Errorf("%s\nrefused: %q", report, load.Complaints())
@@ -83,13 +68,9 @@ func upgradeCluster(t *testing.T, old olderRelease) {
 	result := rig.Outcome{Rounds: 3, Report: report, Seconds: time.Since(began).Seconds()}.
 		Result("the .deb on a running cluster of three, one broker at a time: upgraded, rolled back, upgraded and finalised", seed)
 	result.Figures = fmt.Sprintf("the cluster went from version %s to %s, back, and forward again, with %d acknowledged writes",
-		old.version, cli.Version, ledger.Acks())
-	if old.hasTiering {
-		result.Figures += fmt.Sprintf(", of which %d were read after their eviction from all disks", evicted)
-	}
-	if old.hasBackups {
-		result.Figures += fmt.Sprintf("; %d backups with schemas were each verified and restored after every later step", len(backups))
-	}
+		lastRelease.version, cli.Version, ledger.Acks())
+	result.Figures += fmt.Sprintf(", of which %d were read after their eviction from all disks", evicted)
+	result.Figures += fmt.Sprintf("; %d backups with schemas were each verified and restored after every later step", len(backups))
 	rig.Record(t, result)
 }
 
@@ -100,21 +81,16 @@ type debianCluster struct {
 	brokers  string         // the brokers' addresses, separated by commas
 }
 
-// installCluster installs an older release on three Debian systems, and starts them as one cluster. Each system has
-// the older release as /old.deb, and the new release as /new.deb.
-func installCluster(t *testing.T, old olderRelease) *debianCluster {
-	var store, addresses []string
-	if old.hasBackups {
-		store = stores.StartGarage(t).Settings()
-	}
-	if old.hasTiering {
-		store = append(store, tieringSettings...)
-	}
+// installCluster installs the last release on three Debian systems, and starts them as one cluster. Each system has
+// that release as /old.deb, and the new release as /new.deb.
+func installCluster(t *testing.T) *debianCluster {
+	store := append(stores.StartGarage(t).Settings(), tieringSettings...)
+	var addresses []string
 	c := &debianCluster{}
 	for range 3 {
 		s := newDebian(t)
 		s.copyIn(t, find(t, release(t), "_"+runtime.GOARCH+".deb"), "/new.deb")
-		s.installOlder(t, old.version, old.commit)
+		s.installOlder(t, lastRelease.version, rig.LastRelease)
 		s.configure(t)
 		c.machines, addresses = append(c.machines, s), append(addresses, s.address)
 	}
@@ -131,20 +107,18 @@ func installCluster(t *testing.T, old olderRelease) *debianCluster {
 	for i, s := range c.machines {
 		s.awaitReady(t, c.units[i])
 	}
-	if old.hasBackups {
-		c.machines[0].wantVersions(t, old.version, 3)
-		c.machines[0].run(t, "holdfast archive init")
-	}
+	c.machines[0].wantVersions(t, lastRelease, 3)
+	c.machines[0].run(t, "holdfast archive init")
 	return c
 }
 
 // replace takes one broker after the other from version `from` to version `to`, by running dpkg with the arguments.
-func (c *debianCluster) replace(t *testing.T, load *rig.Load, from, to, arguments string) {
+func (c *debianCluster) replace(t *testing.T, load *rig.Load, from, to build, arguments string) {
 	for i, s := range c.machines {
 		must(t, load.WaitAcks(500, time.Minute))
 		s.run(t, "holdfast upgrade-check --wait 100s")
 		s.run(t, "dpkg "+arguments)
-		s.want(t, debianVersion(to), "dpkg-query -W -f '${Version}' holdfast")
+		s.want(t, debianVersion(to.version), "dpkg-query -W -f '${Version}' holdfast")
 		s.wantVersions(t, from, 3-i) // Installing the package must not restart the broker.
 		s.stop(t, c.units[i])
 		c.units[i] = s.start(t)
@@ -152,11 +126,8 @@ func (c *debianCluster) replace(t *testing.T, load *rig.Load, from, to, argument
 	}
 }
 
-func (c *debianCluster) finalise(t *testing.T, oldLevel int) {
+func (c *debianCluster) finalise(t *testing.T) {
 	want := fmt.Sprintf("finalised: the cluster uses feature level %d", meta.FeatureLevelMax)
-	if oldLevel == int(meta.FeatureLevelMax) {
-		want = fmt.Sprintf("nothing to finalise: the cluster uses feature level %d", oldLevel)
-	}
 	if got := c.machines[0].run(t, "holdfast cluster upgrade --yes 2>&1"); !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -179,12 +150,13 @@ func (s *system) installOlder(t *testing.T, version, commit string) {
 	s.run(t, "dpkg-deb -Znone -b /old /old.deb && dpkg -i /old.deb")
 }
 
-// wantVersions waits for a healthy cluster and checks that the given number of brokers run the version.
-func (s *system) wantVersions(t *testing.T, version string, brokers int) {
+// wantVersions waits for a healthy cluster and checks that the given number of brokers run the build.
+func (s *system) wantVersions(t *testing.T, b build, brokers int) {
 	t.Helper()
 	s.run(t, "holdfast cluster health --wait 100s")
-	if got := s.run(t, "holdfast upgrade-check --wait 100s"); strings.Count(got, "  "+version+" ") != brokers {
-		t.Fatalf("want %d brokers of version %s:\n%s", brokers, version, got)
+	row := regexp.MustCompile(fmt.Sprintf(`  %s +%d `, regexp.QuoteMeta(b.version), b.level))
+	if got := s.run(t, "holdfast upgrade-check --wait 100s"); len(row.FindAllString(got, -1)) != brokers {
+		t.Fatalf("want %d brokers of version %s that know level %d:\n%s", brokers, b.version, b.level, got)
 	}
 }
 

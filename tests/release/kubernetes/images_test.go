@@ -25,8 +25,8 @@ import (
 
 // The upgrade starts from this release.
 const (
-	oldVersion = "0.6.0"
-	oldCommit  = rig.SchemaChecksRelease
+	oldVersion = "0.7.0"
+	oldCommit  = rig.LastRelease
 )
 
 // The node has no registry, and imports these images from files.

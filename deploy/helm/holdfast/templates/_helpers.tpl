@@ -111,6 +111,8 @@ resources:
     sources:
       - configMap:
           name: {{ include "holdfast.name" . }}
+          # Argo CD also runs pre-upgrade jobs before the first installation.
+          optional: true
           items:
             - key: admin.properties
               path: settings/admin.properties

@@ -85,3 +85,50 @@ spec:
             secretName: {{ $name }}
         {{- include "holdfast.volumes" (dict "root" . "secrets" $secrets) | nindent 8 }}
 {{- end }}
+{{- /*
+The chart never finalises an upgrade, so the running cluster may be below the minimum feature level of the new image. The
+first new pod would then refuse to serve. This job fails only in that case, and passes if the cluster cannot be asked.
+Images up to version 0.7 serve at every level, and lack the flag.
+*/}}
+{{- $hasMinimum := not (regexMatch "^v?0\\.[0-7]\\." (.Values.image.tag | default "" | toString)) }}
+{{- if and $hasMinimum (or .Release.IsUpgrade (eq $when "always")) }}
+{{- $config := lookup "v1" "ConfigMap" .Release.Namespace (include "holdfast.name" .) }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "holdfast.name" . }}-level
+  labels:
+    {{- include "holdfast.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: "-3"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  template:
+    {{- include "holdfast.jobMetadata" (dict "root" . "name" "holdfast-level") | nindent 4 }}
+    spec:
+      restartPolicy: Never
+      {{- include "holdfast.pod" . | nindent 6 }}
+      containers:
+        - name: holdfast
+          {{- include "holdfast.image" . | nindent 10 }}
+          args:
+            - upgrade-check
+            - --level-only
+            {{- /* The first charts had no file for clients, and only this port. */}}
+            {{- if and $config (not (dig "data" "admin.properties" "" $config)) }}
+            - --brokers={{ include "holdfast.service" . }}:9092
+            {{- else }}
+            - --command-config=/etc/holdfast/settings/admin.properties
+            {{- end }}
+          {{- include "holdfast.jobContainer" . | nindent 10 }}
+          volumeMounts:
+            - name: client
+              mountPath: /etc/holdfast
+              readOnly: true
+      volumes:
+        {{- include "holdfast.clientVolume" . | nindent 8 }}
+{{- end }}
