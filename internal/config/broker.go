@@ -136,6 +136,7 @@ type Cluster struct {
 	TierReadRate      int64         // bytes a second of evicted records from the store
 	LeaderThrottle    int64         // bytes a second to throttled replicas
 	FollowerThrottle  int64         // bytes a second of throttled replicas here
+	Migrate           bool          // see MigrateKey
 	InSyncWait        time.Duration // for how long replicas that are not in sync keep a broker from being ready
 	HeartbeatInterval time.Duration
 	SessionTimeout    time.Duration
@@ -381,6 +382,7 @@ func (b *Broker) fill(v map[string]Value) {
 		TierReadRate:      v["remote.log.manager.fetch.max.bytes.per.second"].Int,
 		LeaderThrottle:    v["leader.replication.throttled.rate"].Int,
 		FollowerThrottle:  v["follower.replication.throttled.rate"].Int,
+		Migrate:           v[MigrateKey].Bool,
 		InSyncWait:        millis(v["ready.in.sync.wait.ms"].Int),
 		HeartbeatInterval: millis(min(v["broker.heartbeat.interval.ms"].Int, v["broker.session.timeout.ms"].Int/heartbeatsPerSession)),
 		SessionTimeout:    millis(v["broker.session.timeout.ms"].Int),

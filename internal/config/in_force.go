@@ -9,6 +9,9 @@ import (
 	"strconv"
 )
 
+// MigrateKey is the broker setting that allows metadata of an old feature level to be migrated.
+const MigrateKey = "metadata.migrate"
+
 // DeletionPausedKey is the cluster-wide setting that pauses retention, compaction and the expiry of committed
 // offsets.
 const DeletionPausedKey = "deletion.paused"

@@ -217,9 +217,6 @@ func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 	return g
 }
 
-// IsBackoffKey reports whether a per-group setting configures the redelivery backoff of a share group.
-func IsBackoffKey(name string) bool { return name == ShareBackoffKey || name == ShareBackoffMaxKey }
-
 // isoDuration matches the unsigned ISO 8601 durations that Java's Duration.parse accepts: days, hours, minutes and
 // fractional seconds.
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)

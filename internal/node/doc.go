@@ -11,6 +11,7 @@
 //	node.go         start and stop
 //	start.go        the order of a start
 //	budget.go       memory budgets as shares of the container's limit
+//	migration.go    a start on metadata of an old feature level
 //	waits.go        what a start waits for
 //	first_topics.go the topics that the compat image creates at its start
 //	stop_wait.go    a stop waits for replicas that writes would need

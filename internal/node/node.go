@@ -151,6 +151,8 @@ type Node struct {
 	done    chan struct{}
 	stop    sync.Once
 	stopErr error
+	// migrationWait is why the controller has refused to migrate the metadata, or nil.
+	migrationWait atomic.Pointer[string]
 	// adminDoor has what the admin listener encrypts with.
 	adminDoor server.Listener
 	// trail is the audit log; nil: there is none.

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
@@ -79,6 +80,12 @@ func (n *Node) start(ctx, background context.Context) error {
 		}
 	}
 	epoch, err := n.register(ctx, background)
+	if migration.IsNeeded(n.quorum.Image()) && !errors.Is(err, quorum.ErrOlderCopy) {
+		n.dir.SetEpoch(n.dir.PreviousEpoch()) // No log was opened, so a clean shutdown before this start still counts.
+	}
+	if refusal, ok := errors.AsType[*migration.RefusedError](err); ok {
+		return fmt.Errorf("data directory %s: %w", n.o.DataDir, refusal)
+	}
 	if err != nil {
 		return err
 	}
@@ -102,7 +109,7 @@ func (n *Node) openDirectory() (err error) {
 		return err
 	}
 	n.releaseReserveIfFull()
-	n.time = walltime.New(n.o.Env.Clock, n.o.Log, func() bool { return n.quorum.Image().FeatureLevel() >= meta.LevelDeletion })
+	n.time = walltime.New(n.o.Env.Clock, n.o.Log, true)
 	n.dir, err = datadir.Open(datadir.Options{Env: n.o.Env, Dir: n.o.DataDir, NodeID: c.NodeID, ClusterID: cluster,
 		Undecided: len(c.Bootstrap) > 0, OlderCopy: n.olderCopy, Stamp: n.time.Stamp, Log: n.o.Log,
 		JournalBytes: datadir.JournalBytesFor(n.o.Memory)})
@@ -260,7 +267,6 @@ func (n *Node) build(background context.Context) {
 	n.pushes = newPushes(n)
 	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings:  func() config.Cleaner { return n.broker.Settings().CleanerIn(n.o.Memory) },
-		Allowed:   func() bool { return n.broker.Compacts() },
 		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
 	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
@@ -295,12 +301,10 @@ func (n *Node) build(background context.Context) {
 	for _, b := range n.quorum.Image().Brokers() {
 		n.locate(b)
 	}
-	n.requireTLS(n.quorum.Image())
 	n.present.Store(&present{quorum: n.quorum, life: n.life})
 	n.states = &stateLog{n: n, wake: make(chan struct{}, 1)}
 	n.group.Go(func() { n.states.run(background) })
 	n.quorum.Subscribe(func(delta meta.Delta, image *meta.Image) {
-		n.requireTLS(image)
 		n.locateAll(delta, image)
 		n.broker.Changed(delta, image)
 		n.coord.Changed(delta, image)
@@ -385,8 +389,16 @@ func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, err
 	} else {
 		defer n.o.Env.Clock.AfterFunc(startLimit, func() { cancel(context.DeadlineExceeded) }).Stop()
 	}
+	n.group.Go(func() {
+		if refusal := n.refuseOldMetadata(ctx); refusal != nil {
+			cancel(refusal)
+		}
+	})
 	if err := n.quorum.Compare(ctx, n.peers.Members(nil).Recall); err != nil {
 		return 0, fmt.Errorf("compare the data directory with what the voters recall: %w", err)
+	}
+	if err := n.awaitServingLevel(ctx); err != nil {
+		return 0, err
 	}
 	epoch, err := n.life.Register(ctx)
 	if errors.Is(err, kafka.ErrStaleBrokerEpoch) {

@@ -41,6 +41,11 @@ func (n *Node) sayWaits(ctx context.Context) {
 			n.o.Log.Warn("waiting: " + d.Fork)
 			continue
 		}
+		if reason := n.oldMetadataWait(); reason != "" {
+			n.waits.Store(&reason)
+			n.o.Log.Warn(reason)
+			continue
+		}
 		if own := n.dir.Identity(); d.Leader == own.NodeID && !slices.ContainsFunc(d.Voters, func(v quorum.Replica) bool { return v.Directory == own.DirectoryID }) {
 			// A command for the leader would come back to this process.
 			reason := fmt.Sprintf("two brokers have this id: a broker %d with another data directory leads the metadata quorum", own.NodeID)

@@ -195,7 +195,7 @@ func (n *node) openDir() error {
 	n.pushings = map[kafka.BrokerID]*pushDriver{}
 	n.fullFollowers = &partition.FullFollowers{}
 	n.livenessState, n.file = n.newLivenessState(), n.nextFile
-	n.time = walltime.New(n.clock, n.log(), func() bool { return true })
+	n.time = walltime.New(n.clock, n.log(), true)
 	n.incarnation = kafka.NewUUID(n.rand)
 	var err error
 	o := datadir.Options{Env: n.ground(), Dir: dataDir, NodeID: n.id, ClusterID: theCluster,

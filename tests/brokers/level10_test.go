@@ -26,7 +26,7 @@ func TestLevel10_Opens(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 1, 1)
 		disk := f.Brokers[0].Env.Disk
-		brokertest.Unpack(t, disk, "testdata/level10/level10.tar.gz")
+		f.Unpack("testdata/level10/level10.tar.gz")
 		if err := logcheck.Check(disk, path.Join(brokertest.DataDir, "orders-0"), func(x logcheck.Finding) {
 			if x.Kind == logcheck.KindTransactions || x.Kind == logcheck.KindProducers || x.Severity == logcheck.Fault {
 				t.Error(x)

@@ -14,7 +14,7 @@ func TestLevel14_Opens(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 5014, AdminListeners: true})
 		b := f.Brokers[0]
-		brokertest.Unpack(t, b.Env.Disk, "testdata/level14/level14.tar.gz")
+		b.Cluster.Unpack("testdata/level14/level14.tar.gz")
 		f.StartAll()
 		brokertest.WantValues(t, f.ReadAll("orders", 0, 3), brokertest.Numbers(0, 3))
 		if said := b.Check("set aside").Reason; !strings.Contains(said, "orders-0 offsets 3 to 3") || len(b.Tails()) != 1 {

@@ -14,7 +14,7 @@ func TestLevel16_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		s := fixture.NewSites(t, 1, 1)
-		brokertest.Unpack(t, s.Target.Brokers[0].Env.Disk, "testdata/level16/level16.tar.gz")
+		s.Target.Unpack("testdata/level16/level16.tar.gz")
 		s.Source.Start()
 		s.Target.Start()
 		s.AwaitProblem("orders", mirrorsource.OtherCluster)

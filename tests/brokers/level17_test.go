@@ -16,7 +16,7 @@ func TestLevel17_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level17"), 1)
-		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level17/level17.tar.gz")
+		v.Unpack("testdata/level17/level17.tar.gz")
 		v.Start()
 		brokertest.WantValues(t, v.ReadAll("copy", 0, 6), brokertest.Numbers(0, 6))
 		if s := v.State(); s.Points < 2 || s.Ownership != "owner" || len(s.Restores) != 1 || s.Restores[0].Phase != "restored" {

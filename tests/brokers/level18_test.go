@@ -15,7 +15,7 @@ func TestLevel18_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
-		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level18/level18.tar.gz")
+		f.Unpack("testdata/level18/level18.tar.gz")
 		f.Start()
 		y := fixture.ShareClusterOf(f)
 		y.WantFigures("start 5, waiting 5, accepted 3, expired 2")

@@ -15,7 +15,7 @@ func TestLevel19_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1, "offsets.retention.minutes", "120", "offsets.retention.check.interval.ms", "60000")
-		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level19/level19.tar.gz")
+		f.Unpack("testdata/level19/level19.tar.gz")
 		f.Start()
 		l, gaps := f.DialCoordinator(), fixture.GapClusterOf(f.Cluster, f.Admin)
 		brokertest.WantValues(t, f.ReadAll("orders", 0, 10), brokertest.Numbers(0, 10))

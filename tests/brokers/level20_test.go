@@ -14,7 +14,7 @@ func TestLevel20_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level20"), 1)
-		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level20/level20.tar.gz")
+		v.Unpack("testdata/level20/level20.tar.gz")
 		v.Start()
 		brokertest.WantValues(t, v.ReadAll("orders", 0, 9), brokertest.Numbers(0, 9))
 		if r := v.ReadBack(); !strings.Contains(v.Verdicts(), "sdds") || r.DamageCount != 1 || r.Damage[0].Topic != "orders" {

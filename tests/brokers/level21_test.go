@@ -16,7 +16,7 @@ func TestLevel21_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		s := fixture.NewSites(t, 1, 1)
-		brokertest.Unpack(t, s.Target.Brokers[0].Env.Disk, "testdata/level21/level21.tar.gz")
+		s.Target.Unpack("testdata/level21/level21.tar.gz")
 		s.Source.Start()
 		s.Target.Start()
 		s.AwaitProblem("orders", mirrorsource.OtherCluster)

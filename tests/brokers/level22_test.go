@@ -16,7 +16,7 @@ func TestLevel22_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
-		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level22/level22.tar.gz")
+		f.Unpack("testdata/level22/level22.tar.gz")
 		f.Start()
 		y := fixture.ShareClusterOf(f)
 		y.WantFigures("start 2, waiting 2, accepted 1, letters 1")

@@ -21,7 +21,7 @@ func TestLevel25_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.WithRegistry(brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 2}))
-		brokertest.Unpack(t, f.Brokers[0].Env.Disk, "testdata/level25/level25.tar.gz")
+		f.Unpack("testdata/level25/level25.tar.gz")
 		f.StartAll()
 		defer f.StopAll()
 		c := f.Client()

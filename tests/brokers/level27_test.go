@@ -14,7 +14,7 @@ func TestLevel27_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := fixture.NewOnStore(t, fixture.SavedStore(t, "level27"), 1)
-		brokertest.Unpack(t, v.Brokers[0].Env.Disk, "testdata/level27/level27.tar.gz")
+		v.Unpack("testdata/level27/level27.tar.gz")
 		v.Start()
 		if tier := v.Tier("orders", 0); tier == nil || tier.Start != 2 || tier.Evictable != 6 {
 			t.Fatalf("the tier record is %+v, want the start 2 and 6 evictable offsets", tier)

@@ -23,7 +23,7 @@ const level3 = "testdata/level3/level3.tar.gz"
 func TestLevel3_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newRig(t, 1, "metadata.migrate", "true")
 		unpackKept(t, r.ground.Disk, level3)
 		values := func(topic string) (all []string) {
 			records, err := r.readAll(topic, 0)

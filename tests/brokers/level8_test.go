@@ -16,7 +16,7 @@ import (
 func TestCompacted_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
-		r := brokertest.NewStandalone(t, 1)
+		r := brokertest.NewStandalone(t, 1, "metadata.migrate", "true")
 		brokertest.Unpack(t, r.Env.Disk, "testdata/compacted/compacted.tar.gz")
 		if err := logcheck.Check(r.Env.Disk, path.Join(brokertest.DataDir, "prices-0"), func(f logcheck.Finding) {
 			if f.Kind == logcheck.KindReceipt || f.Severity == logcheck.Fault {

@@ -23,7 +23,7 @@ func TestLevel9_Opens(t *testing.T) {
 		"5 records-lost orders-0 offsets 5 to 5 open",
 	}
 	brokertest.Bubble(t, func(t *testing.T) {
-		r := brokertest.NewStandalone(t, 1, "admin.listen", brokertest.StandaloneAdminAddress)
+		r := brokertest.NewStandalone(t, 1, "admin.listen", brokertest.StandaloneAdminAddress, "metadata.migrate", "true")
 		brokertest.Unpack(t, r.Env.Disk, "testdata/level9/level9.tar.gz")
 		<-time.After(30 * 24 * time.Hour) // longer than the built-in retention, and this broker has no config file
 		r.MustStart()

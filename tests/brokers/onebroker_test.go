@@ -105,7 +105,7 @@ func firstDifference(a, b []string) int {
 func TestOneBroker_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	bubble(t, func(t *testing.T) {
-		r := newRig(t, 1)
+		r := newRig(t, 1, "metadata.migrate", "true")
 		unpackKept(t, r.ground.Disk, oneBroker)
 		read := func(at kafka.TopicPartition, _ int) []*kgo.Record {
 			records, err := r.readAll(at.Topic, int32(at.Partition))
@@ -138,12 +138,10 @@ func TestOneBroker_Grows(t *testing.T) {
 }
 
 func growOneBroker(t *testing.T, alone bool) {
-	f := newFlock(t, 6, 3)
+	f := newFlock(t, 6, 3, "metadata.migrate", "true")
 	old := f.boxes[0]
 	unpackKept(t, old.ground.Disk, oneBroker)
 	defer f.stopAll()
-	// It has to be first: a new broker that registers while the cluster is at feature level 1 is
-	// stored as one that knows no other level, and keeps the cluster there.
 	old.alone = alone
 	if err := old.start(context.Background()); err != nil {
 		t.Fatal(err)

@@ -31,8 +31,8 @@ func TestRelease_Opens(t *testing.T) {
 		t.Run(release.version, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
 				c := startSample(t, release.version)
-				if got := int(c.Metadata().FeatureLevel()); got != release.level {
-					t.Errorf("the feature level is %d, want %d", got, release.level)
+				if got, want := int(c.Metadata().FeatureLevel()), max(release.level, int(meta.MinServingLevel)); got != want {
+					t.Errorf("the feature level is %d, want %d", got, want)
 				}
 				checkSample(t, c)
 				if release.level >= int(meta.LevelSchemaChecks) {
@@ -52,7 +52,7 @@ func startSample(t *testing.T, version string) fixture.ArchiveCluster {
 	c := fixture.NewOnStore(t, fixture.SavedStore(t, "releases/"+version), 1, "archive.settle.ms", "1000")
 	fixture.WithRegistry(c.Cluster)
 	broker := c.Brokers[0]
-	brokertest.Unpack(t, broker.Env.Disk, "testdata/releases/"+version+"/data.tar.gz")
+	c.Unpack("testdata/releases/" + version + "/data.tar.gz")
 	for dir, want := range map[string]int{"events-0": 3, "orders-0": 10} {
 		if got := len(broker.Pairs(dir)); got != want {
 			t.Fatalf("the segments of %s have %d records, want %d and the others only in the store or the journal", dir, got, want)

@@ -162,6 +162,9 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 			return nil, nil, err
 		}
 	}
+	if o.dev || o.child { // dev starts all its brokers together
+		s.File = append([]config.Setting{{Key: config.MigrateKey, Value: "true", Origin: "holdfast dev"}}, s.File...)
+	}
 	if o.dev { // weaker than whatever anybody says
 		s.File = append([]config.Setting{{Key: "auto.create.topics.enable", Value: "true", Origin: "holdfast dev"},
 			{Key: "group.initial.rebalance.delay.ms", Value: "0", Origin: "holdfast dev"}}, s.File...) // one person's consumers start one at a time

@@ -28,7 +28,7 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
 			result.Warning = cmp.Or(kept, d.warnOf(r))
-			if t := d.image.TopicByName(r.Resource.Name); r.Resource.Type == meta.ResourceTopic && d.image.IsInternal(t.Name) {
+			if t := d.image.TopicByName(r.Resource.Name); r.Resource.Type == meta.ResourceTopic && kafka.IsInternalTopic(t.Name) {
 				result.Warning = joinWarnings(d.floorWarningOf(t, d.configAfter(r.Resource)), result.Warning)
 			}
 			for _, change := range r.Changes {

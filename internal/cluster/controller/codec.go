@@ -72,6 +72,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"GiveUpEvicted":       decodeBody[GiveUpEvicted],
 	"GiveUpRecords":       decodeBody[DeclareRecordsLost],
 	"Heartbeat":           decodeBody[Heartbeat],
+	"JoinMigration":       decodeBody[JoinMigration],
 	"LeaveISR":            decodeBody[LeaveISR],
 	"JudgeReturned":       decodeBody[VerifyFailback],
 	"MarkBrokers":         decodeBody[MarkBrokers],

@@ -36,7 +36,7 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 	if t == nil {
 		return refuse(kafka.ErrUnknownTopicOrPartition, "there is no topic %s", clip(m.Topic))
 	}
-	if d.image.IsInternal(t.Name) {
+	if kafka.IsInternalTopic(t.Name) {
 		return refuse(kafka.ErrInvalidRequest, "the number of partitions of %s decides which broker coordinates what: it cannot change",
 			t.Name)
 	}

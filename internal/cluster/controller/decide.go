@@ -2,6 +2,7 @@ package controller
 
 import (
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/invariant"
@@ -42,6 +43,9 @@ type Inputs struct {
 // true once the image is. An error, an *Error, refuses the command as a whole.
 func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply, error) {
 	d := &decision{image: image, in: in}
+	if migration.IsNeeded(image) {
+		return decideMigration(d, command)
+	}
 	reply, err := command.decide(d)
 	if err != nil {
 		return nil, Reply{}, err

@@ -100,6 +100,7 @@
 //	succession.go        when a new incarnation may replace one that is not fenced
 //	former_directories.go  data directories that a broker had before, and that may come back
 //	founders.go          brokers that are expected before they register
+//	migration.go         the only commands that are decided below meta.MinServingLevel
 //	feature_level.go     FinalizeLevel
 //	heartbeat.go         Heartbeat, FenceBroker, UnregisterBroker, ReportLost
 //	alter_isr.go         AlterISR

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -36,20 +37,18 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 		case b.IsExpected():
 			reasons = append(reasons, fmt.Sprintf("broker %d has not joined since the cluster was founded", b.ID))
 		default:
-			reasons = append(reasons, fmt.Sprintf("broker %d runs an older version that knows levels up to %d", b.ID, b.FeatureLevel()))
+			reasons = append(reasons, fmt.Sprintf("broker %d last ran an older version that knows levels up to %d", b.ID, b.FeatureLevel()))
 		}
 	}
 	if len(reasons) > 0 {
-		return Reply{}, refuse(code, "feature level %d cannot be used yet: %s. Upgrade and start it, or remove a broker that will not "+
-			"come back with `holdfast cluster unregister`",
-			c.Level, clip(strings.Join(reasons, ", ")))
-	}
-	if err := d.checkNameIsFree(c.Level); err != nil {
-		return Reply{}, err
+		advice := "Upgrade and start it, or remove a broker that will not come back with `holdfast cluster unregister`"
+		if migration.IsNeeded(d.image) {
+			advice = migration.MissingBrokersAdvice
+		}
+		return Reply{}, refuse(code, "feature level %d cannot be used yet: %s. %s", c.Level, clip(strings.Join(reasons, ", ")), advice)
 	}
 	if !c.ValidateOnly {
 		d.emit(&meta.FeatureLevelRecord{Level: c.Level})
-		d.disableAfterUpgrade(c.Level)
 	}
 	return Reply{}, nil
 }

@@ -27,46 +27,10 @@ func knows(id int, level meta.FeatureLevel) controller.RegisterBroker {
 	return r
 }
 
-// Feature levels that every release supports take effect automatically once all brokers have registered support.
-// Until then, the commands that they gate are rejected.
-func TestFeatureLevel_OfOldPrograms(t *testing.T) {
-	w := levelled(t, 1, 0, meta.FeatureLevelMax)
-	w.mustDo(create(topic("a", 1, 1)))
-	if level := w.image.FeatureLevel(); level != 1 {
-		t.Errorf("level %d with an old broker", level)
-	}
-	for name, c := range map[string]controller.Command{
-		"shutdown": controller.Heartbeat{Broker: 2, Epoch: w.epoch(2), WantShutdown: true},
-		"reassignment": controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "a",
-			Replicas: []kafka.BrokerID{2}}}},
-		"force":      controller.ForceRecovery{TopicID: w.first("a").TopicID},
-		"unregister": controller.UnregisterBroker{Broker: 2},
-	} {
-		if _, err := w.do(c); !errors.Is(err, kafka.ErrUnsupportedVersion) {
-			t.Errorf("%s at level 1: %v", name, err)
-		}
-	}
-	if reply := w.mustDo(controller.EnsureReplication{}); len(reply.Partitions) > 0 {
-		t.Errorf("%+v", reply)
-	}
-	first := w.epoch(1)
-	if r := w.mustDo(knows(1, 99)); r.BrokerEpoch != first || w.image.FeatureLevel() != 1 {
-		t.Errorf("level %d while broker 2 was registered at level 1: %+v", w.image.FeatureLevel(), r)
-	}
-	w.mustDo(knows(2, meta.FeatureLevelMax))
-	if level := w.image.FeatureLevel(); level != 1 {
-		t.Errorf("level %d before broker 1 says again what it knows", level)
-	}
-	w = levelled(t, 1, 99)
-	if level := w.image.FeatureLevel(); level != meta.LevelReleased || w.image.Broker(1).Fenced {
-		t.Errorf("level %d\n%s", level, w.image)
-	}
-}
-
-// Registering or removing a broker never raises the feature level beyond LevelReleased. A broker can be rolled back
+// Registering or removing a broker never raises the feature level. A broker can be rolled back
 // to the last release until the upgrade is finalized, but not afterwards.
 func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
-	const old, newest = meta.LevelReleased, meta.FeatureLevelMax
+	const old, newest = meta.MinServingLevel, meta.FeatureLevelMax
 	w := levelled(t, old, old, newest, old)
 	finalize := func(want ...string) {
 		t.Helper()
@@ -92,7 +56,7 @@ func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 		_, err := w.do(r)
 		return err
 	}
-	finalize("broker 1 runs an older version", "broker 3 runs an older version", "cluster unregister")
+	finalize("broker 1 last ran an older version", "broker 3 last ran an older version", "cluster unregister")
 	w.mustDo(controller.FenceBroker{Broker: 3, Epoch: w.epoch(3), Reason: "test"})
 	w.mustDo(controller.UnregisterBroker{Broker: 3})
 	for _, level := range []meta.FeatureLevel{newest, old} { // upgrade, then roll back
@@ -100,7 +64,7 @@ func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 			t.Fatalf("restart with a program of level %d: %v, the cluster is at level %d", level, err, w.image.FeatureLevel())
 		}
 	}
-	finalize("broker 1 runs an older version")
+	finalize("broker 1 last ran an older version")
 	if err := restart(1, newest); err != nil || w.image.FeatureLevel() != old {
 		t.Fatalf("every broker is upgraded: %v, the cluster is at level %d", err, w.image.FeatureLevel())
 	}
@@ -123,7 +87,7 @@ func TestFeatureLevel_WaitsForTheOperator(t *testing.T) {
 // A founding broker that has not joined yet blocks finalization, because it may run an older version.
 func TestFeatureLevel_FoundersCount(t *testing.T) {
 	w := &world{t: t, image: meta.Empty(), config: defaults}
-	w.apply(slices.Concat(controller.Found(kafka.ClusterID{1}, meta.LevelReleased), []meta.Record{controller.Expect(2, directory(2))}))
+	w.apply(slices.Concat(controller.Found(kafka.ClusterID{1}, meta.MinServingLevel), []meta.Record{controller.Expect(2, directory(2))}))
 	w.join(registration(1, 1))
 	if _, err := w.do(controller.FinalizeLevel{Level: meta.FeatureLevelMax}); err == nil || !strings.Contains(err.Error(),
 		"broker 2 has not joined") {

@@ -83,7 +83,7 @@ func (d *decision) checkSettingsFloor(t *meta.Topic, before, after map[string]st
 // empty.
 func (d *decision) checkTopicFloor(name string, weakening func(config.Floor, *config.Broker) string) *Error {
 	floor := d.floor()
-	if floor.IsOff() || d.image.IsInternal(name) {
+	if floor.IsOff() || kafka.IsInternalTopic(name) {
 		return nil
 	}
 	for _, b := range d.defaultsOfBrokers() {
@@ -113,7 +113,7 @@ func (d *decision) defaultsOfBrokers() []*config.Broker {
 // checkFloor refuses a reassignment that weakens a partition below the floor.
 func (c AlterReassignments) checkFloor(d *decision, t *meta.Topic, p meta.Partition, target []kafka.BrokerID) *Error {
 	floor := d.floor()
-	if floor.IsOff() || c.Recovery || d.image.IsInternal(t.Name) || d.checkAssignment(target, p.Replicas...) != nil {
+	if floor.IsOff() || c.Recovery || kafka.IsInternalTopic(t.Name) || d.checkAssignment(target, p.Replicas...) != nil {
 		return nil // decision.reassign refuses an invalid target with a more exact error.
 	}
 	settings, _ := d.topicSettings(t) // decision.reassign also refuses a topic with invalid settings.

@@ -37,7 +37,7 @@ func internalTopic(name string, partitions int, segmentBytes int64) NewTopic {
 // pinDurability adds durability=fsync to an internal topic's own settings, unless durability is set there, so that
 // a later change of the default cannot affect the topic.
 func (d *decision) pinDurability(name string, overrides map[string]string) {
-	if _, own := overrides[config.DurabilityKey]; d.image.IsInternal(name) && !own {
+	if _, own := overrides[config.DurabilityKey]; kafka.IsInternalTopic(name) && !own {
 		overrides[config.DurabilityKey] = config.DurabilityFsync.String()
 	}
 }
@@ -97,7 +97,7 @@ func contentOf(name string) string {
 // settings, and retention then deletes the committed offsets.
 func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	switch {
-	case !d.image.IsInternal(name):
+	case !kafka.IsInternalTopic(name):
 		return nil
 	case !settings.Compact || settings.Delete:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its cleanup.policy must be compact", name, contentOf(name))

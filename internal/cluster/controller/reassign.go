@@ -141,14 +141,14 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 	var short []func()
 	look := func(t *meta.Topic, p meta.Partition) {
 		want := min(p.Regrow, live) // min ISR waits until it has all of them
-		if staying >= enough && d.image.IsInternal(t.Name) {
+		if staying >= enough && kafka.IsInternalTopic(t.Name) {
 			want = max(want, d.internalFactor(t.Name, staying))
 		}
 		if t.Name == kafka.TransactionsTopic {
 			want = max(want, asOffsets)
 		}
 		switch {
-		case p.IsReassigning() && (d.image.IsInternal(t.Name) || p.Regrow > 0):
+		case p.IsReassigning() && (kafka.IsInternalTopic(t.Name) || p.Regrow > 0):
 			left--
 		case len(p.Replicas) < want && p.Leader != kafka.NoBroker:
 			short = append(short, func() {
@@ -158,14 +158,14 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 		}
 	}
 	for _, name := range kafka.InternalTopics() {
-		if t := d.image.InternalTopic(name); t != nil {
+		if t := d.image.TopicByName(name); t != nil {
 			for _, p := range t.Partitions {
 				look(t, p)
 			}
 		}
 	}
 	for t, p := range d.image.Reshaping() {
-		if !d.image.IsInternal(t.Name) {
+		if !kafka.IsInternalTopic(t.Name) {
 			look(t, p)
 		}
 	}

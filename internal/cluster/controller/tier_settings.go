@@ -66,7 +66,7 @@ func (c tieringChange) check(d *decision, settings config.Topic) *Error {
 	if !c.isTiered() {
 		return nil
 	}
-	if d.image.IsInternal(c.name) {
+	if kafka.IsInternalTopic(c.name) {
 		return refuse(kafka.ErrInvalidConfig, "%s cannot be tiered, because it contains %s, which brokers must read while the store is "+
 			"down: leave %s out", c.name, contentOf(c.name), config.RemoteStorageKey)
 	}

@@ -133,12 +133,8 @@ func (d defaults) describe(b *strings.Builder) {
 	}
 }
 
-// isSameDefaults reports whether two images have the same reported and stored defaults. Images below LevelDeletion
-// do not use these defaults, so they equal each other and differ from all later images.
+// isSameDefaults reports whether two images have the same reported and stored defaults.
 func isSameDefaults(from, to *Image) bool {
-	if from.FeatureLevel() < LevelDeletion || to.FeatureLevel() < LevelDeletion {
-		return from.FeatureLevel() < LevelDeletion && to.FeatureLevel() < LevelDeletion
-	}
 	x, y := from.defaults, to.defaults
 	if (x.stored == nil) != (y.stored == nil) || x.stored != y.stored && !maps.Equal(x.stored.Values, y.stored.Values) {
 		return false
@@ -157,5 +153,5 @@ func isSameHosts(from, to *Image, changed []kafka.BrokerID) bool {
 
 // changesDefaults reports whether the delta may change the effective topic policy defaults.
 func (d Delta) changesDefaults() bool {
-	return !isSameDefaults(d.from, d.to) || d.to.FeatureLevel() >= LevelDeletion && !isSameHosts(d.from, d.to, d.brokers)
+	return !isSameDefaults(d.from, d.to) || !isSameHosts(d.from, d.to, d.brokers)
 }

@@ -53,7 +53,6 @@
 //	loss_ranges.go      what a mirror has lost, or may have
 //	forks.go            since when a partition has had one line of logs
 //	partial.go          which copies are not known to be whole
-//	internal_topics.go  which topics belong to the brokers
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records

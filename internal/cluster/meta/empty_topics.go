@@ -14,7 +14,7 @@ import (
 // MayMarkEmpty reports whether t is a deleted topic that is not marked as empty yet, and whose in-sync replicas can prove
 // that it is, by each having a log that ends at offset 0. t may be nil.
 func (i *Image) MayMarkEmpty(t *Topic) bool {
-	if i.FeatureLevel() < LevelEmptyTopics || t == nil || t.Deleted == nil || t.Deleted.Empty {
+	if t == nil || t.Deleted == nil || t.Deleted.Empty {
 		return false
 	}
 	// Of a topic that was undeleted, a report could be about an earlier deletion. A mirror's source may have had records.

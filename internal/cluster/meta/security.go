@@ -203,9 +203,6 @@ func (p Permissions) Authorize(q access.Request, explain func(*access.Rules, acc
 	if slices.Contains(p.SuperUsers, q.Principal) {
 		return access.Verdict{Decision: access.Allowed}
 	}
-	if p.Image.FeatureLevel() < LevelGroupACLs { // Older brokers know no groups, and all brokers must decide alike.
-		q.Groups = ""
-	}
 	v := explain(p.Image.Rules(), q)
 	if v.Decision == access.NoACL {
 		if v.Decision = access.Refused; p.AllowIfNoACL {

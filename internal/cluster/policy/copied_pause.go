@@ -1,6 +1,9 @@
 package policy
 
-import "holdfast/internal/cluster/meta"
+import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
 
 // MayAdoptPause reports whether a copy may bring its original's deletion.paused into this cluster. The pause covers all topics,
 // so the cluster must have only those of the mirror link or restore `link`, or be paused already.
@@ -9,7 +12,7 @@ func MayAdoptPause(image *meta.Image, link string) bool {
 		return true
 	}
 	for t := range image.EachTopic() {
-		if t.Deleted == nil && !image.IsInternal(t.Name) && (t.Mirror == nil || link == "" || t.Mirror.Link != link) {
+		if t.Deleted == nil && !kafka.IsInternalTopic(t.Name) && (t.Mirror == nil || link == "" || t.Mirror.Link != link) {
 			return false
 		}
 	}

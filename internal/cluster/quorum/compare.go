@@ -25,8 +25,7 @@ import (
 // process that the voters know as the node.
 
 // RecallSender sends a recall request (what does the voter remember of this data directory?) and returns the reply
-// of the voter's Quorum.Recall. An empty reply without an error means that the voter's version does not support the
-// request.
+// of the voter's Quorum.Recall.
 type RecallSender func(ctx context.Context, voter kafka.BrokerID, question []byte) (answer []byte, err error)
 
 const (
@@ -109,11 +108,6 @@ func (c *core) serveRecall(question []byte) ([]byte, error) {
 // handleRecallReply processes a voter's reply to a recall request. A reply that cannot be decoded is ignored, and
 // the request is sent again.
 func (c *core) handleRecallReply(answer []byte) {
-	if len(answer) == 0 {
-		// A voter of an older version replies only to registered addresses, so the comparison is skipped.
-		c.memory.comparing = false
-		return
-	}
 	if a, err := decodeRecall(answer); err == nil && a.kind == recallAnswer && a.to == c.id && c.bearsOut(a) {
 		c.memory.answered[a.from] = true
 	}

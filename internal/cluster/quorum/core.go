@@ -104,7 +104,9 @@ func (c *core) campaign() error {
 		c.ask()
 		return nil
 	}
-	c.memory.proven = true
+	if c.memory.proven = true; !c.mayLead() {
+		return nil
+	}
 	if err := c.node.Campaign(); err != nil {
 		return fmt.Errorf("campaign: %w", err)
 	}
@@ -120,7 +122,7 @@ const (
 // tick lets a tick of time pass.
 func (c *core) tick() error {
 	c.ticks++
-	if c.memory.proven && c.stalled == nil && !c.pace.awaitsSlowVotes() { // the library would campaign
+	if c.memory.proven && c.stalled == nil && !c.pace.awaitsSlowVotes() && c.mayLead() { // the library would campaign
 		c.node.Tick()
 	}
 	c.ask()
@@ -268,7 +270,7 @@ func (c *core) handle(rd *raft.Ready) error {
 		for _, m := range rd.Messages {
 			c.addHistoryChecksum(m)
 		}
-		messages, err := c.store.membership.outgoing(rd.Messages, c.image.FeatureLevel())
+		messages, err := c.store.membership.outgoing(rd.Messages)
 		if err != nil {
 			return err
 		}

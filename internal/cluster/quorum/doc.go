@@ -70,6 +70,7 @@
 //	deleted_files.go  writing files again that somebody has deleted under the running member
 //	remains.go    a majority that is lost for good: reading, founding anew, joining with the old records
 //	election.go   when a member campaigns; proofs of death; handing over
+//	serving_level.go  a member with old metadata does not campaign
 //	heartbeat_responder.go  heartbeats are answered while the loop waits for a slow disk
 //	recall.go     whether a directory is an older copy of itself
 //	compare.go    the same before a registration; who a new incarnation may replace

@@ -90,7 +90,7 @@ func (c *core) elect() {
 	if c.leader != raft.None {
 		if p.quiet++; p.quiet >= silenceTicks+rankTicks*c.rank() {
 			p.quiet = 0
-			_ = c.node.Campaign()
+			c.askForVotes()
 		}
 		return
 	}
@@ -105,7 +105,7 @@ func (c *core) try() {
 	p := &c.pace
 	p.retry = min(max(2*p.retry, retryTicks), electionTicks)
 	p.campaignAt = p.leaderless + p.retry + rankTicks*c.rank()
-	_ = c.node.Campaign()
+	c.askForVotes()
 }
 
 // begin campaigns at once where this member is the first in rank, and soon where it
@@ -156,6 +156,8 @@ func (p *pace) awaitsSlowVotes() bool { return p.votes > 1 && p.leaderless < p.v
 func (c *core) heard(m *pb.Message) bool {
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
+	case pb.MsgTimeoutNow: // The leader hands over.
+		return c.mayLead()
 	case pb.MsgPreVote, pb.MsgVote:
 		// Whoever asks for votes behind its own term leads no more. Its followers have
 		// heard it of late, and would refuse for as long as that counts.

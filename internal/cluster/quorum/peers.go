@@ -27,7 +27,7 @@ type Forwarder interface {
 var ErrNotSent = errors.New("the command was not sent")
 
 // Puller asks a voter for committed metadata from an offset on; it answers with
-// what Pull returned there, cut to Piece(at). An older version answers with the whole snapshot.
+// what Pull returned there, cut to Piece(at).
 type Puller interface {
 	Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset, at int) (Pulled, error)
 }
@@ -43,7 +43,7 @@ type Pulled struct {
 	// behind it begin where it was asked. There may be none.
 	Entries   []byte
 	Committed kafka.Offset // at the voter that answers, every entry below is committed
-	// Start is a number that the node has drawn at its start; -1 from an older version.
+	// Start is a number that the node has drawn at its start.
 	Start int64
 }
 

@@ -25,10 +25,10 @@ func randomBytes(index uint64, size int) []byte {
 	return b
 }
 
-func piecesAt(t testing.TB, level meta.FeatureLevel, index uint64, size int) [][]byte {
+func piecesAt(t testing.TB, index uint64, size int) [][]byte {
 	snap := &pb.Snapshot{Data: randomBytes(index, size), Metadata: &pb.SnapshotMetadata{Index: &index}}
 	members := membership{members: []member{{raftID: 5, node: 2}}}
-	out, err := members.outgoing([]*pb.Message{{Type: pb.MsgSnap.Enum(), To: new(uint64(5)), Snapshot: snap}}, level)
+	out, err := members.outgoing([]*pb.Message{{Type: pb.MsgSnap.Enum(), To: new(uint64(5)), Snapshot: snap}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,13 +37,10 @@ func piecesAt(t testing.TB, level meta.FeatureLevel, index uint64, size int) [][
 
 // samplePieces returns a snapshot in three pieces, the last only a few bytes long.
 func samplePieces(t testing.TB, index uint64) [][]byte {
-	return piecesAt(t, meta.LevelScale, index, 2*pieceBytes+9)
+	return piecesAt(t, index, 2*pieceBytes+9)
 }
 
 func TestPieces_MakeOneSnapshotOrNone(t *testing.T) {
-	if old := piecesAt(t, meta.LevelScale-1, 7, 2*pieceBytes); len(old) != 1 || old[0][0] == pieceMark {
-		t.Errorf("%d pieces for a voter that may be of an older version", len(old))
-	}
 	x, y := samplePieces(t, 7), samplePieces(t, 8)
 	for name, c := range map[string]struct {
 		pieces [][]byte

@@ -19,8 +19,7 @@ type pullSource struct {
 var errOtherStart = errors.New("the node has started again since its log was compared")
 
 // pullFrom pulls metadata from the node once and applies the reply. `trusted` and the returned source identify a
-// process whose log is known to contain all locally committed entries. After an error no source is trusted, because
-// for an older version a broken connection is the only indication of a restart.
+// process whose log is known to contain all locally committed entries. After an error no source is trusted.
 func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted pullSource, timeout time.Duration) (
 	pullSource, pullResult, error,
 ) {

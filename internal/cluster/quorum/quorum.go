@@ -238,7 +238,7 @@ func (q *Quorum) Met() {
 func (q *Quorum) Campaign(ctx context.Context) error {
 	return q.call(ctx, func(c *core) {
 		if !c.leading && c.votes() && c.memory.proven {
-			_ = c.node.Campaign()
+			c.askForVotes()
 		}
 	})
 }

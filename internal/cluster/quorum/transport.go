@@ -7,7 +7,6 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -36,7 +35,7 @@ func (NoTransport) Send([]Message) {}
 
 // outgoing encodes messages. Those to members that are not known any more are
 // dropped, as a network would.
-func (m membership) outgoing(messages []*pb.Message, level meta.FeatureLevel) ([]Message, error) {
+func (m membership) outgoing(messages []*pb.Message) ([]Message, error) {
 	var out []Message
 	for _, x := range messages {
 		to := m.node(x.GetTo())
@@ -44,7 +43,7 @@ func (m membership) outgoing(messages []*pb.Message, level meta.FeatureLevel) ([
 			continue
 		}
 		var data []byte
-		if s := x.GetSnapshot(); len(s.GetData()) > pieceBytes && level >= meta.LevelScale {
+		if s := x.GetSnapshot(); len(s.GetData()) > pieceBytes {
 			data, x.Snapshot = s.GetData(), &pb.Snapshot{Metadata: s.GetMetadata()}
 		}
 		b, err := proto.Marshal(x)

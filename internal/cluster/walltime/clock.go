@@ -35,7 +35,7 @@ var ErrLastRunUnknown = errors.New(
 type Clock struct {
 	clock    clock.Clock
 	log      *slog.Logger
-	required func() bool
+	required bool
 	began    time.Time
 	calendar clock.Calendar
 	last     atomic.Pointer[receivedMedian] // last is the latest median from the controller, or nil if none has arrived.
@@ -54,9 +54,9 @@ type receivedMedian struct {
 	sent, received time.Time
 }
 
-// New returns a Clock that has not received a median yet. `required` reports whether all brokers send their clock
-// readings, so that a median can be expected. While it returns false, a broker without a median uses its own clock.
-func New(c clock.Clock, log *slog.Logger, required func() bool) *Clock {
+// New returns a Clock that has not received a median yet. Unless a median is `required`, a broker without one uses its
+// own clock.
+func New(c clock.Clock, log *slog.Logger, required bool) *Clock {
 	t := &Clock{clock: c, log: log, required: required, began: c.Now()}
 	t.Read() // Take a first reading, so that later clock jumps can be detected.
 	return t
@@ -108,7 +108,7 @@ func (c *Clock) expiryTime() (now, held kafka.Timestamp, err error) {
 	case a != nil:
 		// Counting from the receipt means that a slow response can only make the time earlier.
 		return ownIfClose(own.Trusted, a.Expiry+millis(c.clock.Since(a.received))), a.Held, nil
-	case c.required():
+	case c.required:
 		return own.Trusted, own.Held, ErrNoMedian
 	}
 	return own.Trusted, own.Held, nil

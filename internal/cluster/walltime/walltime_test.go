@@ -70,7 +70,7 @@ func TestMedian_WaitsUntilEnoughAreHeard(t *testing.T) {
 func TestClock_ALeapStampsAtOnceAndJudgesAfterADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wall := &clock.Wall{}
-		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), true)
 		if _, err := c.Now(); !errors.Is(err, walltime.ErrNoMedian) || c.Warning() != "" {
 			t.Errorf("at the start: %v, %q", err, c.Warning())
 		}
@@ -98,7 +98,7 @@ func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
 		wall := &clock.Wall{}
 		own := kafka.Timestamp(wall.Now().UnixMilli())
 		for _, other := range []kafka.Timestamp{own - month, own + month} {
-			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+			c := walltime.New(wall, slog.New(slog.DiscardHandler), true)
 			c.SetPeerStamp(other, wall.Now())
 			if _, err := c.Now(); err == nil || c.Stamp(wall.Now()) != max(own, other) {
 				t.Errorf("own %d, other %d: stamp %d, %v", own, other, c.Stamp(wall.Now()), err)
@@ -110,7 +110,7 @@ func TestClock_WithoutAMedianTheLaterOfTwoStamps(t *testing.T) {
 func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wall := &clock.Wall{}
-		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), false)
 		c.Restore(kafka.Timestamp(wall.Now().Add(-walltime.CheckpointInterval).UnixMilli()) + month)
 		for _, ahead := range []kafka.Timestamp{month, month, 0} {
 			shown := kafka.Timestamp(wall.Now().UnixMilli())
@@ -134,7 +134,7 @@ func TestClock_ATimeBelowTheFloorStampsAfterADay(t *testing.T) {
 func TestClock_ALongStopJudgesAfterAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		wall := &clock.Wall{}
-		c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return false })
+		c := walltime.New(wall, slog.New(slog.DiscardHandler), false)
 		c.Restore(kafka.Timestamp(wall.Now().UnixMilli()) - month)
 		for _, lag := range []kafka.Timestamp{month, month, 0} {
 			if now, err := c.Now(); err != nil || now != kafka.Timestamp(wall.Now().UnixMilli())-lag {
@@ -158,7 +158,7 @@ func TestClock_AStopOfHoursJudgesAfterAnHourWithoutAWarning(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			wall := &clock.Wall{}
-			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+			c := walltime.New(wall, slog.New(slog.DiscardHandler), true)
 			c.Restore(kafka.Timestamp(wall.Now().UnixMilli()) - x.stop)
 			for _, lag := range x.lags {
 				var readings walltime.Readings

@@ -202,7 +202,7 @@ func (h *Host[M, A]) Offline() int { return h.shards.Load().offline }
 // Unloaded returns the partitions that this broker, `self`, leads according to the metadata but cannot serve,
 // because they are loading or have failed to load.
 func (h *Host[M, A]) Unloaded(self kafka.BrokerID) (list []kafka.PartitionIndex) {
-	topic := h.o.Image().InternalTopic(h.o.Topic)
+	topic := h.o.Image().TopicByName(h.o.Topic)
 	if topic == nil {
 		return nil
 	}
@@ -221,7 +221,7 @@ func (h *Host[M, A]) Unloaded(self kafka.BrokerID) (list []kafka.PartitionIndex)
 func (h *Host[M, A]) reconcile() (made []*Shard[M, A]) {
 	old, next := h.shards.Load(), &shards[M, A]{}
 	failed := h.o.Broker.Failed()
-	if t := h.o.Image().InternalTopic(h.o.Topic); t != nil {
+	if t := h.o.Image().TopicByName(h.o.Topic); t != nil {
 		next.topic, next.byIndex = t.ID, make([]*Shard[M, A], len(t.Partitions))
 		for i, p := range t.Partitions {
 			if s := h.shardFor(old.at(p.Index), t.ID, p); s != nil {

@@ -117,14 +117,14 @@ func (r *Registrar) Reconciled() {
 }
 
 // topic returns the metadata of __schemas, or nil if the first write to the registry has not created the topic yet.
-func (r *Registrar) topic() *meta.Topic { return r.o.Image().InternalTopic(kafka.SchemasTopic) }
+func (r *Registrar) topic() *meta.Topic { return r.o.Image().TopicByName(kafka.SchemasTopic) }
 
 // Changed notifies the registrar of a new metadata image, and starts a new Term if the leader of __schemas has
 // changed. It never blocks.
 func (r *Registrar) Changed(image *meta.Image) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if t := image.InternalTopic(kafka.SchemasTopic); t != nil && t.Partitions[0].Leader != r.term.Leader {
+	if t := image.TopicByName(kafka.SchemasTopic); t != nil && t.Partitions[0].Leader != r.term.Leader {
 		r.end()
 		r.beginTermLocked(t.Partitions[0].Leader)
 	}

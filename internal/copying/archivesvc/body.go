@@ -28,7 +28,7 @@ func isExcluded(t *meta.Topic) bool {
 // isArchivable reports whether a topic can be backed up as a log. The internal topics of groups and transactions
 // cannot: a restore point has their data in another form, or not at all.
 func isArchivable(image *meta.Image, t *meta.Topic) bool {
-	return t.Name == kafka.SchemasTopic || !image.IsInternal(t.Name)
+	return t.Name == kafka.SchemasTopic || !kafka.IsInternalTopic(t.Name)
 }
 
 // backedUp iterates over the partitions that belong in a restore point. A deleted topic is included until it is
@@ -57,7 +57,7 @@ func (s *Service) fillBody(body *archive.Body, listed, last *meta.Image, settled
 	slices.SortStableFunc(topics, func(x, y *meta.Topic) int { return cmp.Compare(deletedAt(x), deletedAt(y)) })
 	for _, t := range topics {
 		x := archive.Topic{ID: archive.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
-			Replicas: replicationFactor(t), Settings: policy.Overrides(s.o.Broker.Settings(), t), IsRegistry: listed.IsInternal(t.Name)}
+			Replicas: replicationFactor(t), Settings: policy.Overrides(s.o.Broker.Settings(), t), IsRegistry: kafka.IsInternalTopic(t.Name)}
 		for _, state := range t.Partitions {
 			p, is := settled[idOf(state)]
 			// Record the manifest even for an excluded partition, because the deletion of old objects depends on

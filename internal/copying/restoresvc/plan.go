@@ -211,7 +211,7 @@ func (p *restorePlanner) listTopics() {
 		case t.Deleted && wish.All && last[t.Name] != t.ID: // Skip a deleted topic silently if a later topic has the same name.
 		case t.Deleted && wish.All:
 			p.Skipped = append(p.Skipped, archivecall.SkippedTopic{Name: t.Name, Why: "it was deleted; restore it by its name"})
-		case wish.All && p.image.IsInternal(name):
+		case wish.All && kafka.IsInternalTopic(name):
 			p.Skipped = append(p.Skipped,
 				archivecall.SkippedTopic{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
 		case isTaken && wish.SkipExisting:

@@ -211,7 +211,7 @@ func New(o Options) *Broker {
 		o.Followers = nobody{}
 	}
 	if o.Time == nil {
-		o.Time = walltime.New(o.Env.Clock, o.Log, func() bool { return false })
+		o.Time = walltime.New(o.Env.Clock, o.Log, false)
 	}
 	b := &Broker{o: o, kick: make(chan struct{}, 1)}
 	b.assigner = assigner{b: b, kick: make(chan struct{}, 1), topics: map[kafka.TopicID]*assignedTopic{}, batch: new(sync.WaitGroup)}

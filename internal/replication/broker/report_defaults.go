@@ -34,7 +34,7 @@ func (s *defaultsReporter) report(ctx context.Context, image *meta.Image) (again
 	if s.o.Controller == nil || !policy.MustReportFile(s.o.Config, s.o.Self, image) {
 		return false
 	}
-	command := controller.StateDefaults{Broker: s.o.Self, Epoch: s.o.Epoch(), Values: policy.FileValues(s.o.Config, image)}
+	command := controller.StateDefaults{Broker: s.o.Self, Epoch: s.o.Epoch(), Values: s.o.Config.StaticPolicy()}
 	if command.Epoch < 0 {
 		return true
 	}

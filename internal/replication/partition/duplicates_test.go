@@ -134,25 +134,6 @@ func TestRepeated_TheFirstCopyIsGone(t *testing.T) {
 	}
 }
 
-// Below the feature level that stores them, a restart forgets the checksums, so the leader has no evidence that the batch is a retry.
-func TestRepeated_TheFirstCopyAndItsChecksumAreGone(t *testing.T) {
-	c := newCluster(t, "A", 1)
-	a := c.nodes[0]
-	c.elect(a, a)
-	a.send(sent{value: "x"})
-	a.produce("y")
-	a.flush()
-	c.must(a.Log().Roll())
-	c.must(a.dir.Checkpoint(t.Context()))
-	a.kill()
-	a.start()
-	c.elect(a, a)
-	a.send(sent{value: "x"}).want(kafka.ErrNone)
-	a.trim(1)
-	a.send(sent{value: "z"}).want(kafka.ErrUnknownProducerID)
-	a.send(sent{value: "x"}).want(kafka.ErrUnknownProducerID)
-}
-
 // The producer has the only copy of the records, so it must not be told that they are stored.
 func TestRepeated_TheFirstCopyWasDeclaredLost(t *testing.T) {
 	const file = "/data/t-0/00000000000000000000.log"

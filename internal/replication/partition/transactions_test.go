@@ -341,6 +341,7 @@ func TestTransaction_ASequenceGoesOnWhereOnlyAMarkerIsLeft(t *testing.T) {
 	if _, code := a.DeleteRecords(1); code != kafka.ErrNone {
 		t.Fatal(code)
 	}
+	a.ExpireProducers(1<<60, 0) // The new replica inherits nothing.
 	c.catchUp(b)
 	c.elect(b, b)
 	next := b.request(b.claim(txnOf(2)), 1, "two")

@@ -41,10 +41,10 @@ func TestNetworks_MatchByTheirBits(t *testing.T) {
 func TestRules_CountThoseThatMatchNothing(t *testing.T) {
 	idle, network := writing("localhost", Deny), writing("10.0.0.0/8", Deny)
 	rules := None().With(idle).With(network).With(writing("10.0.0.0/8", Allow)).With(writing("::1", Deny))
-	if rules.Unmatchable() != 1 || rules.ForNetworks() != 2 || rules.Len() != 4 {
-		t.Errorf("%d idle, %d for networks of %d", rules.Unmatchable(), rules.ForNetworks(), rules.Len())
+	if rules.Unmatchable() != 1 || rules.Len() != 4 {
+		t.Errorf("%d idle, of %d", rules.Unmatchable(), rules.Len())
 	}
-	if rules = rules.Without(idle).Without(network); rules.Unmatchable() != 0 || rules.ForNetworks() != 1 {
-		t.Errorf("%d idle, %d for networks", rules.Unmatchable(), rules.ForNetworks())
+	if rules = rules.Without(idle).Without(network); rules.Unmatchable() != 0 || rules.Len() != 2 {
+		t.Errorf("%d idle, of %d", rules.Unmatchable(), rules.Len())
 	}
 }

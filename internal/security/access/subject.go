@@ -15,11 +15,6 @@ func (n Name) ForSubjects() Name {
 	return Name{n.Pattern, SubjectPrefix + n.Text}
 }
 
-// IsForSubjects reports whether the ACL applies to subjects of the schema registry instead of topics.
-func (r Rule) IsForSubjects() bool {
-	return r.Resource == Topic && strings.HasPrefix(r.Name, SubjectPrefix)
-}
-
 // DecideSubject evaluates the ACLs of a subject together with the ACLs of the subject's topic, which q names. A DENY
 // ACL on either name takes precedence.
 func (r *Rules) DecideSubject(q Request, subject string) Decision {

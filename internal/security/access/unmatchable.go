@@ -34,9 +34,6 @@ func isIllegalInTopic(r rune) bool {
 // Unmatchable returns the number of ACLs that no request can match.
 func (r *Rules) Unmatchable() int { return r.unmatchable }
 
-// ForNetworks returns the number of ACLs whose host is a CIDR network, excluding ACLs that no request can match.
-func (r *Rules) ForNetworks() int { return r.networks }
-
 // ForGroups returns the number of ACLs for groups of users, excluding ACLs that no request can match.
 func (r *Rules) ForGroups() int { return r.groups }
 

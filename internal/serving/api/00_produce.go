@@ -313,7 +313,7 @@ func (p *producing) find(t *wire.ProduceRequestTopic, index int32) (*partition.P
 	if code != kafka.ErrNone {
 		return nil, code
 	}
-	if p.a.o.Quorum.Image().IsInternal(part.Topic()) {
+	if kafka.IsInternalTopic(part.Topic()) {
 		return nil, kafka.ErrInvalidTopicException // only the coordinators write there
 	}
 	return part, kafka.ErrNone

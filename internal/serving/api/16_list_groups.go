@@ -49,7 +49,7 @@ func (a *API) listGroups(r *Request) (*Reply, Pending) {
 
 // partitionCount returns the number of partitions of an internal topic, or 0 if it does not exist yet.
 func (a *API) partitionCount(topic string) int32 {
-	if t := a.o.Quorum.Image().InternalTopic(topic); t != nil {
+	if t := a.o.Quorum.Image().TopicByName(topic); t != nil {
 		return int32(len(t.Partitions))
 	}
 	return 0

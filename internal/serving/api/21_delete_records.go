@@ -175,7 +175,7 @@ func (a *API) deleteBefore(ctx context.Context, c *Conn, topic string,
 	if code := cmp.Or(a.refusal(c, wire.KeyDeleteRecords, "Topics", topic), may.refusal); code != kafka.ErrNone {
 		return trimming{}, code
 	}
-	if a.o.Quorum.Image().IsInternal(topic) {
+	if kafka.IsInternalTopic(topic) {
 		return trimming{}, kafka.ErrInvalidTopicException
 	}
 	part, code := a.byName(topic, in.Partition)

@@ -69,7 +69,7 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if code := c.authorize("Topics", name); code != kafka.ErrNone {
 		return nil, code
 	}
-	if image.IsInternal(name) {
+	if kafka.IsInternalTopic(name) {
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
 	t := image.Served().TopicByName(name)

@@ -118,7 +118,7 @@ func (p *partitionPage) add(name string, from int32, all bool) bool {
 		}
 		out.AuthorizedOperations = p.api.operationsOn(p.conn, access.Topic, name)
 	default:
-		out.TopicID, out.IsInternal = t.ID, p.image.IsInternal(name)
+		out.TopicID, out.IsInternal = t.ID, kafka.IsInternalTopic(name)
 		out.AuthorizedOperations = p.api.operationsOn(p.conn, access.Topic, name)
 		p.addPartitions(&out, t, int(from))
 	}

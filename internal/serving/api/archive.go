@@ -69,7 +69,7 @@ func (a *API) archiveBeforeTrims(ctx context.Context, r *Request, q *wire.Delete
 	for _, t := range q.Topics {
 		for _, in := range t.Partitions {
 			part, _ := a.byName(t.Topic, in.Partition)
-			if part != nil && in.Offset >= -1 && !a.o.Quorum.Image().IsInternal(t.Topic) &&
+			if part != nil && in.Offset >= -1 && !kafka.IsInternalTopic(t.Topic) &&
 				a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic) {
 				trims[part] = kafka.Offset(in.Offset)
 			}

@@ -53,7 +53,7 @@ func (a *API) submitFor(ctx context.Context, r *Request, command controller.Comm
 	case controller.DeleteTopics, controller.PurgeTopics:
 		by = meta.JoinDisplayName(by, r.Conn.DisplayName())
 	}
-	reply, err := a.submit(ctx, controller.WithPrincipal(command, by, a.o.Quorum.Image().FeatureLevel()))
+	reply, err := a.submit(ctx, controller.WithPrincipal(command, by))
 	for _, change := range auditevents.ForCommand(command, &reply, codeOf(err)) {
 		if change.Caller = before; change.Kind != audit.Rules {
 			change.Caller = a.changeCaller(r, change)

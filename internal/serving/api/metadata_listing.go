@@ -124,7 +124,7 @@ func (l *topicListing) appendTopic(dst []byte, t *listedTopic) []byte {
 		dst = bin.AppendUUID(dst, of.ID)
 	}
 	if l.version >= 1 {
-		dst = bin.AppendBool(dst, l.image.IsInternal(of.Name))
+		dst = bin.AppendBool(dst, kafka.IsInternalTopic(of.Name))
 	}
 	dst = bin.AppendCount(dst, len(of.Partitions), flex)
 	for _, p := range of.Partitions {

@@ -155,13 +155,3 @@ func (x *Tails) Reported(list []Tail) error {
 	x.remove(list...)
 	return x.d.o.Env.FS.SyncDir(path.Join(x.d.o.Dir, KeptName))
 }
-
-// ForgetRemoved forgets the unreported tails whose directories an operator has removed. Where no loss ledger
-// exists, removing the directory is how an operator accepts the loss.
-func (x *Tails) ForgetRemoved() {
-	for _, t := range x.UnreportedTails() {
-		if _, err := x.d.o.Env.FS.Stat(x.dirOf(t) + unreported); errors.Is(err, fs.ErrNotExist) {
-			x.remove(t)
-		}
-	}
-}

@@ -275,7 +275,7 @@ func TestUnread_OnlyAForcedTrimPassesAGroup(t *testing.T) {
 
 func TestUnread_TombstonesWait(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "offsets.topic.num.partitions", "1")
+		k := fixture.StartCompacted(t, "offsets.topic.num.partitions", "1")
 		named := []kadm.AlterConfig{{Name: config.GroupsKey, Value: new("g")}}
 		if _, err := kadm.NewClient(k.Admin).AlterTopicConfigs(t.Context(), named, "kv"); err != nil {
 			t.Fatal(err)

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -47,7 +46,7 @@ func wantProduced(k *fixture.CompactedCluster, batch []byte, code kafka.ErrorCod
 // and by a replica that has copied the compacted log.
 func TestRetry_AfterCompaction(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		adm := kadm.NewClient(k.Admin)
 		k.Reassign(adm, "kv", 1, 2)
 		<-time.After(10 * time.Second)
@@ -76,7 +75,7 @@ func TestRetry_AfterCompaction(t *testing.T) {
 
 func TestRetry_EveryReplicaStoresChecksums(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, meta.FeatureLevelMax)
+		k := fixture.StartCompacted(t)
 		k.AwaitISR(k.Admin, "kv", 0, 3)
 		wantProduced(k, keyedBatch(k, 7, "old", "a"), kafka.ErrNone, 0)
 		k.Put("a=new")

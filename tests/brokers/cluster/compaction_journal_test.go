@@ -18,7 +18,7 @@ import (
 // topic gets no more writes, and even if the broker stops or loses power before the erasure.
 func TestErase_ACompactedValueLeavesTheJournal(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		<-time.After(time.Minute)
 		has := func(b *brokertest.Broker) bool {
 			all, err := vfs.ReadFile(b.Env.Disk, path.Join(brokertest.DataDir, "holdfast.journal"), 256<<20)

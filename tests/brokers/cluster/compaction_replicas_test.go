@@ -26,7 +26,7 @@ func follower(k *fixture.CompactedCluster) *brokertest.Broker {
 // Every replica must end up with only the newest value of each key, and consumers must read those values.
 func TestCompaction_EveryReplica(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		k.Put("a=1", "b=1", "a=2", "c=1", "b", "c=2")
 		k.Want("a=2", "c=2")
 		brokertest.WantValues(t, k.ReadAll("kv", 0, 2), []string{"2", "2"})
@@ -37,7 +37,7 @@ func TestCompaction_EveryReplica(t *testing.T) {
 // copying the partition again.
 func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		k.Put("a=1", "b=1")
 		away := follower(k)
 		away.Kill(1)
@@ -56,7 +56,7 @@ func TestCompaction_TombstonesWaitForAReplica(t *testing.T) {
 // leader, which no longer has the tombstone, and must keep its old log until it is in sync.
 func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 	brokertest.BusyBubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
+		k := fixture.StartCompacted(t, "log.cleaner.replica.wait.ms", "3000", "log.retention.check.interval.ms", "20000")
 		k.Put("a=1", "b=1")
 		away := follower(k)
 		away.Kill(1)
@@ -83,7 +83,7 @@ func TestCompaction_ReplicaThatMissedATombstone(t *testing.T) {
 // have kept the tombstone for it, so that the deleted value does not survive the repair.
 func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "scrub.interval.ms", "5000")
+		k := fixture.StartCompacted(t, "scrub.interval.ms", "5000")
 		paused := follower(k)
 		off := []kadm.AlterConfig{{Name: "log.cleaner.enable", Value: new("false")}}
 		if r, err := kadm.NewClient(k.Admin).AlterBrokerConfigs(context.Background(), off, int32(paused.ID)); err != nil ||
@@ -120,7 +120,7 @@ func TestCompaction_RotWhereReplicasDiffer(t *testing.T) {
 // records.
 func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		k := fixture.StartCompacted(t, "log.cleaner.replica.wait.ms", "3000")
 		lag := func(ms string) {
 			set := []kadm.AlterConfig{{Name: "max.compaction.lag.ms", Value: &ms}}
 			if r, err := kadm.NewClient(k.Admin).AlterTopicConfigs(t.Context(), set, "kv"); err != nil || r[0].Err != nil {
@@ -163,7 +163,7 @@ func TestCompaction_RotInAReplicaThatMustBeginAnew(t *testing.T) {
 // controller before it empties its log.
 func TestCompaction_ElectableReplicaWithAnOlderLog(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "log.cleaner.replica.wait.ms", "3000")
+		k := fixture.StartCompacted(t, "log.cleaner.replica.wait.ms", "3000")
 		must := func(err error) {
 			t.Helper()
 			if err != nil {

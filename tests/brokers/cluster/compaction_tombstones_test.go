@@ -16,7 +16,7 @@ import (
 // be removed eventually, but not while a follower has the deleted value.
 func TestCompaction_TombstonesWaitUntilAllHaveCompacted(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		admin := kadm.NewClient(k.Admin)
 		brokertest.AlterCluster(t, admin, "topic.delete.retention.ms", "0") // purge at once, so that the new topic gets the same directory
 		if _, err := admin.DeleteTopic(context.Background(), "kv"); err != nil {

@@ -36,7 +36,7 @@ func TestOldCopy_StaysWhileItIsTheOnlyGoodOne(t *testing.T) {
 }
 
 func keepOldCopy(t *testing.T, course string) {
-	k := fixture.StartCompacted(t, 0, "log.cleaner.replica.wait.ms", "3000")
+	k := fixture.StartCompacted(t, "log.cleaner.replica.wait.ms", "3000")
 	defer k.Close()
 	k.Put("z=0", "a=1", "b=precious")
 	leader, away := k.Leader(k.Admin, "kv", 0), follower(k)
@@ -169,7 +169,7 @@ func giveUpMarker(t *testing.T, isBehind bool) {
 
 // withPausedCleaner starts a compacted partition with two replicas, of which only the leader compacts.
 func withPausedCleaner(t *testing.T) (k *fixture.CompactedCluster, leader, paused *brokertest.Broker) {
-	k = fixture.StartCompacted(t, 0, "scrub.interval.ms", "5000")
+	k = fixture.StartCompacted(t, "scrub.interval.ms", "5000")
 	leader, paused = k.Leader(k.Admin, "kv", 0), follower(k)
 	k.Reassign(kadm.NewClient(k.Admin), "kv", int32(leader.ID), int32(paused.ID))
 	off := []kadm.AlterConfig{{Name: "log.cleaner.enable", Value: new("false")}}

@@ -188,7 +188,7 @@ func TestGiveUp_InPartAndThenKilled(t *testing.T) {
 // batches and markers must not change any transaction's outcome.
 func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
+		k := fixture.StartCompacted(t, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
 		c := k.Client(kgo.TransactionalID("payer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer c.Close()
 		for i, keys := range []string{"ab", "cd", "ef", "gh", "ij"} {
@@ -238,7 +238,7 @@ func committedKeys(k *fixture.CompactedCluster) string {
 func TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound(t *testing.T) {
 	for _, wrong := range [][]byte{{1}, make([]byte, record.HeaderSize)} {
 		brokertest.Bubble(t, func(t *testing.T) {
-			k := fixture.StartCompacted(t, 0, "log.cleaner.enable", "false")
+			k := fixture.StartCompacted(t, "log.cleaner.enable", "false")
 			c := k.Client(kgo.TransactionalID("payer"))
 			defer c.Close()
 			for i, key := range []string{"a", "b"} {

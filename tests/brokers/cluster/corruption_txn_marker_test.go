@@ -20,7 +20,7 @@ import (
 // consumer or scrub reads the marker. A manual abort of that transaction must be refused.
 func TestHiddenMarker_IsRecoveredAndNotResolved(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")
+		k := fixture.StartCompacted(t, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")
 		if _, err := kadm.NewClient(k.Admin).CreateTopic(t.Context(), 1, 3, nil, "other"); err != nil {
 			t.Fatal(err)
 		}

@@ -72,7 +72,7 @@ func TestRetention_ADeposedLeaderWaitsForTheController(t *testing.T) {
 
 func TestCompaction_AReplicaThatIsCutOffWaitsForTheController(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
-		k := fixture.StartCompacted(t, 0)
+		k := fixture.StartCompacted(t)
 		lags := []kadm.AlterConfig{{Name: "min.compaction.lag.ms", Value: new("40000")},
 			{Name: "max.compaction.lag.ms", Value: new("40000")}}
 		if got, err := kadm.NewClient(k.Admin).AlterTopicConfigs(context.Background(), lags, "kv"); err != nil || got[0].Err != nil {

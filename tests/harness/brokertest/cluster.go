@@ -65,7 +65,7 @@ func New(t *testing.T, o Options) *Cluster {
 			Env: f.World.Host(host, o.Seed+uint64(i)+10)})
 	}
 	if o.Directory != "" {
-		Unpack(t, f.Brokers[0].Env.Disk, path.Join("testdata", o.Directory, o.Directory+".tar.gz"))
+		f.Unpack(path.Join("testdata", o.Directory, o.Directory+".tar.gz"))
 	}
 	t.Cleanup(f.StopAll)
 	return f
@@ -96,6 +96,13 @@ func (f *Cluster) StartAll() {
 			f.T.Fatalf("start: %v", err)
 		}
 	}
+}
+
+// Unpack gives the first broker a sample data directory, and allows all brokers to migrate it.
+func (f *Cluster) Unpack(archive string) {
+	f.T.Helper()
+	Unpack(f.T, f.Brokers[0].Env.Disk, archive)
+	f.Settings = append(f.Settings, Setting(config.MigrateKey, "true"))
 }
 
 // StopAll shuts all brokers down cleanly.

@@ -31,7 +31,6 @@ const (
 	OnlyController Reason = "only_controller"
 	AnotherDemoted Reason = "another_demoted"
 	Promoted       Reason = "promoted"
-	NotUpgraded    Reason = "not_upgraded"
 )
 
 // sample is the evaluation of one broker's latency for one second. The zero value means that the broker sent no

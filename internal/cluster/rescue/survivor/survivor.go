@@ -125,7 +125,9 @@ func Decide(image *meta.Image, o Options) (*Plan, error) {
 	d.settings()
 	d.wishes()
 	d.markTiers()
-	d.plan.Records = append(d.plan.Records, policy.RecordsForDeparture(image, d.plan.Lost...)...)
+	if image.FeatureLevel() >= meta.LevelDeletion {
+		d.plan.Records = append(d.plan.Records, policy.RecordsForDeparture(image, d.plan.Lost...)...)
+	}
 	// The lost brokers may have made topics that nobody here has heard of.
 	d.emit(&meta.LeaderEpochs{Next: max(image.FirstLeaderEpoch(), o.Founding.FirstLeaderEpoch()) + 1})
 	d.emit(&meta.ProducerIDs{Next: max(image.ProducerIDs().Next+1, o.Founding.FirstProducerID()), Broker: o.Self, Epoch: own.Epoch})
@@ -266,9 +268,13 @@ func (d *decision) brokers(named map[kafka.BrokerID]bool) {
 			}
 			d.plan.Named = append(d.plan.Named, b.ID)
 		}
-		if !b.Fenced { // nobody has heard of it in this founding
+		// A migration must not wait for a lost broker.
+		isAwaited := !d.survives(b.ID) && b.FeatureLevel() < meta.MinServingLevel
+		if !b.Fenced || isAwaited { // nobody has heard of it in this founding
 			next := *b
-			next.Fenced = true
+			if next.Fenced = true; isAwaited {
+				next.Features = meta.MinServingLevel
+			}
 			d.emit(&next)
 		}
 	}

@@ -1,0 +1,111 @@
+package migration
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+// IsNeeded reports whether the image is of a cluster below meta.MinServingLevel. An empty image is of no cluster.
+func IsNeeded(image *meta.Image) bool {
+	return 0 < image.FeatureLevel() && image.FeatureLevel() < meta.MinServingLevel
+}
+
+// Obstacle says which of a client's topics has a name that an internal topic will need, and what to do. It returns "" for none.
+func Obstacle(image *meta.Image) string {
+	for _, internal := range []struct {
+		name  string
+		since meta.FeatureLevel
+	}{{kafka.TransactionsTopic, meta.LevelTransactions}, {kafka.SchemasTopic, meta.LevelSchemas}} {
+		if t := cmp.Or(image.TopicByName(internal.name), image.TopicLike(internal.name)); t != nil && image.FeatureLevel() < internal.since {
+			return fmt.Sprintf("a client has created the topic %s, and an internal topic needs that name. Start the cluster with %s, "+
+				"copy what you need of the topic, and run `%s`", t.Name, previousRelease, shell.Holdfast("topic delete", t.Name))
+		}
+	}
+	return ""
+}
+
+// Effects are what a cluster has asked for in vain at its old level, and gets after the migration.
+type Effects struct {
+	Compacted []string // Compacted names the clients' topics whose compaction starts.
+	// ExpiresOffsets is true if a running group will lose its committed offsets in the topics that it has left.
+	ExpiresOffsets bool
+	ACLs           []string // ACLs describes the stored ACLs that have matched nobody so far.
+	Settings       []string // Settings names the settings that were ignored so far, each with its place.
+}
+
+// StartsDeletion reports whether the cluster would delete something that it has kept so far.
+func (e Effects) StartsDeletion() bool { return len(e.Compacted) > 0 || e.ExpiresOffsets }
+
+// actsFrom has the settings that can be set below the level from which they act.
+var actsFrom = map[string]meta.FeatureLevel{
+	config.SecurityModeKey:      meta.LevelSecurity,
+	config.ReplaceAfterKey:      meta.LevelMoves,
+	config.DeletedKeptForKey:    meta.LevelUndelete,
+	config.SlowBrokerKey:        meta.LevelDemotion,
+	config.GroupsKey:            meta.LevelUnread,
+	config.FloorReplicasKey:     meta.LevelGuards,
+	config.FloorMinISRKey:       meta.LevelGuards,
+	config.FloorDurabilityKey:   meta.LevelGuards,
+	config.FloorAcksKey:         meta.LevelGuards,
+	config.RemoteStorageKey:     meta.LevelTiering,
+	config.LeaderRacksKey:       meta.LevelLoad,
+	config.ContinuousBalanceKey: meta.LevelLoad,
+}
+
+// EffectsOn returns the effects of migrating the image, for a broker with the configuration `file`.
+func EffectsOn(image *meta.Image, file *config.Broker) (e Effects) {
+	level, cluster, own := image.FeatureLevel(), image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(file.NodeID))
+	e.ExpiresOffsets = level < meta.LevelReach && image.TopicByName(kafka.OffsetsTopic) != nil
+	ignored := slices.DeleteFunc(slices.Sorted(maps.Keys(actsFrom)), func(key string) bool { return actsFrom[key] <= level })
+	for _, key := range ignored {
+		if cluster[key] != "" || own[key] != "" {
+			e.Settings = append(e.Settings, key+" in the cluster's settings")
+		} else if file.IsInFile(key) {
+			e.Settings = append(e.Settings, key+" in this broker's configuration")
+		}
+	}
+	broker := file.InForce(cluster, own)
+	for _, t := range image.Topics() {
+		if settings, _ := broker.TopicInForce(t.Configs); settings.Compact && level < meta.LevelCompaction && !kafka.IsInternalTopic(t.Name) {
+			e.Compacted = append(e.Compacted, t.Name)
+		}
+		for _, key := range ignored {
+			if t.Configs[key] != "" {
+				e.Settings = append(e.Settings, key+" of the topic "+t.Name)
+			}
+		}
+	}
+	for rule := range image.Rules().All() {
+		wasIgnored := rule.IsForNetwork() && level < meta.LevelDeletion || access.IsGroup(rule.Principal) && level < meta.LevelGroupACLs
+		if wasIgnored && rule.WhyUnmatchable() == "" {
+			e.ACLs = append(e.ACLs, rule.String())
+		}
+	}
+	slices.Sort(e.Compacted)
+	slices.Sort(e.ACLs)
+	return e
+}
+
+// Overrides returns the cluster settings that the migration stores. They keep off what could surprise an operator, unless the
+// controller's configuration `file` sets it: nobody has asked for automatic reassignments, and the law may require that topics are
+// deleted at once.
+func Overrides(image *meta.Image, file *config.Broker) map[string]string {
+	overrides := map[string]string{}
+	for key, off := range map[string]string{config.ReplaceAfterKey: "-1", config.DeletedKeptForKey: "0"} {
+		if image.FeatureLevel() < actsFrom[key] && !file.IsInFile(key) {
+			overrides[key] = off
+		}
+	}
+	if EffectsOn(image, file).StartsDeletion() {
+		overrides[config.DeletionPausedKey] = "true"
+	}
+	return overrides
+}

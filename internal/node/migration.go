@@ -1,0 +1,104 @@
+package node
+
+// This file keeps a start from going on while the metadata is below meta.MinServingLevel.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/migration"
+	"holdfast/internal/cluster/policy"
+	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
+)
+
+const (
+	// catchUpLimit is how long a broker with old metadata waits for newer metadata from the others.
+	catchUpLimit = time.Minute
+	// migrationPause is the time between two looks at old metadata, or two attempts to migrate it.
+	migrationPause = 100 * time.Millisecond
+	// migrationTry bounds one attempt.
+	migrationTry = 3 * time.Second
+)
+
+// refuseOldMetadata returns the error with which the start must end, or nil when the metadata has reached its level or ctx ends.
+func (n *Node) refuseOldMetadata(ctx context.Context) error {
+	since := n.o.Env.Clock.Now()
+	for n.quorum.Image().FeatureLevel() < meta.MinServingLevel && n.wait(ctx, migrationPause) == nil {
+		isOld := n.quorum.LacksServingLevel(ctx)
+		image := n.quorum.Image()
+		switch {
+		case !isOld:
+			since = n.o.Env.Clock.Now()
+		case n.o.Config.Migrate && migration.Obstacle(image) == "":
+		case !n.isOneOfSeveral() || n.o.Env.Clock.Since(since) >= catchUpLimit:
+			return migration.Refuse(image, n.o.Config)
+		}
+	}
+	return nil
+}
+
+// awaitServingLevel waits until the metadata has meta.MinServingLevel, and asks for that if the operator has allowed it.
+func (n *Node) awaitServingLevel(ctx context.Context) error {
+	defer n.migrationWait.Store(nil)
+	var old *meta.Image // the last one that this broker has asked to migrate
+	for image := n.quorum.Image(); image.FeatureLevel() < meta.MinServingLevel; image = n.quorum.Image() {
+		if n.o.Config.Migrate && migration.IsNeeded(image) {
+			old = image
+			n.noteMigrationWait(n.askToMigrate(ctx))
+		}
+		if err := n.wait(ctx, migrationPause); err != nil {
+			return fmt.Errorf("wait for metadata of feature level %d: %w", meta.MinServingLevel, err)
+		}
+	}
+	if old == nil {
+		return nil
+	}
+	n.o.Log.Info("the metadata is migrated; remove "+config.MigrateKey, "from", old.FeatureLevel(), "to", meta.MinServingLevel)
+	if policy.Pauses(n.quorum.Image().Config(meta.ClusterResource())) {
+		n.o.Log.Warn("deletion.paused=true is set. " + migration.PauseAdvice)
+	}
+	return nil
+}
+
+func (n *Node) askToMigrate(ctx context.Context) error {
+	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, migrationTry)
+	defer cancel()
+	_, err := n.quorum.Submit(ctx, controller.JoinMigration{Broker: n.dir.Identity().NodeID})
+	if _, isRefused := errors.AsType[*controller.Error](err); isRefused && migration.Obstacle(n.quorum.Image()) == "" {
+		return &controller.Error{Message: fmt.Sprintf("the controller, broker %d, runs an older version. Stop all brokers, and start them "+
+			"with this version and %s=true", n.quorum.Leader(), config.MigrateKey)}
+	}
+	if err == nil {
+		_, err = n.quorum.Submit(ctx, controller.FinalizeLevel{Level: meta.MinServingLevel})
+	}
+	return err
+}
+
+func (n *Node) noteMigrationWait(err error) {
+	var reason *string
+	if refusal, ok := errors.AsType[*controller.Error](err); ok {
+		reason = new("waiting to migrate the metadata: " + refusal.Message)
+	}
+	n.migrationWait.Store(reason)
+}
+
+// oldMetadataWait says why a start with old metadata waits, or returns "" if that is not the reason.
+func (n *Node) oldMetadataWait() string {
+	image := n.quorum.Image()
+	if reason := n.migrationWait.Load(); reason != nil {
+		return *reason
+	}
+	switch {
+	case !migration.IsNeeded(image):
+		return ""
+	case n.o.Config.Migrate:
+		return "waiting to migrate the metadata: all brokers must run this version with " + config.MigrateKey + "=true"
+	}
+	return fmt.Sprintf("this broker's metadata has feature level %d; waiting up to a minute for level %d from the other brokers",
+		image.FeatureLevel(), meta.MinServingLevel)
+}
