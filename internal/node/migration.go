@@ -25,6 +25,11 @@ const (
 	migrationTry = 3 * time.Second
 )
 
+// waitsForOthers reports whether the start may need other brokers. A migration needs all of them, even if there is only one voter.
+func (n *Node) waitsForOthers() bool {
+	return n.isOneOfSeveral() || n.o.Config.Migrate && migration.IsNeeded(n.quorum.Image())
+}
+
 // refuseOldMetadata returns the error with which the start must end, or nil when the metadata has reached its level or ctx ends.
 func (n *Node) refuseOldMetadata(ctx context.Context) error {
 	since := n.o.Env.Clock.Now()

@@ -74,7 +74,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	n.build(background)
 	n.quorum.Start()
 	n.group.Go(func() { n.files.run(background, n) })
-	if n.isOneOfSeveral() { // the quorum cannot elect before its members hear each other
+	if n.waitsForOthers() { // the quorum cannot elect before its members hear each other
 		if err := n.openEarly(ctx); err != nil {
 			return err
 		}
@@ -381,7 +381,7 @@ func (n *Node) register(ctx, background context.Context) (kafka.BrokerEpoch, err
 			cancel(n.refusedBy(e)) // a start that waits would wait for ever
 		})
 	})
-	if n.isOneOfSeveral() {
+	if n.waitsForOthers() {
 		reason := "no majority of the metadata quorum has answered yet"
 		n.waits.Store(&reason)
 		defer n.waits.Store(nil)

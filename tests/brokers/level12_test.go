@@ -11,11 +11,11 @@ import (
 )
 
 // A data directory of feature level 12 must open with a deleted topic, a new topic of the same name, an undeleted
-// topic, and a draining broker. testdata/level12/make.sh created the directory.
+// topic, and a draining broker, which has lost its disk. testdata/level12/make.sh created the directory.
 func TestLevel12_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
-		f := brokertest.Start(t, brokertest.Options{Brokers: 1, Seed: 3612, Directory: "level12"})
+		f := brokertest.Start(t, brokertest.Options{Brokers: 2, Seed: 3612, Directory: "level12"})
 		c := f.Client()
 		<-time.After(5 * time.Second)
 		brokertest.WantValues(t, f.ReadAll("orders", 0, 2), brokertest.Numbers(10, 12))

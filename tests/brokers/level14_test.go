@@ -8,11 +8,11 @@ import (
 )
 
 // A data directory of feature level 14 must open with its records and a truncated log tail that was set aside.
-// testdata/level14/make.sh created the directory.
+// testdata/level14/make.sh created the directory. The second broker has lost its disk.
 func TestLevel14_Opens(t *testing.T) {
 	brokertest.KeepInShort(t)
 	brokertest.Bubble(t, func(t *testing.T) {
-		f := brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 5014, AdminListeners: true})
+		f := brokertest.New(t, brokertest.Options{Brokers: 2, Seed: 5014, AdminListeners: true})
 		b := f.Brokers[0]
 		b.Cluster.Unpack("testdata/level14/level14.tar.gz")
 		f.StartAll()

@@ -26,6 +26,7 @@ var rules = []rule{
 	{"purity", checkPurity},
 	{"calls", checkCalls},
 	{"terminals", checkTerminals},
+	{"levels", checkLevels},
 	{"commands", checkCommands},
 	{"removals", checkRemovals},
 	{"planted", checkPlanted},

@@ -42,7 +42,12 @@ func testOf(body string) string {
 	return `import ("testing/synctest"; "time"); func TestA() { ` + body + " }\n"
 }
 
+const oldLevel = `import "holdfast/internal/cluster/meta"; var has = level >= meta.LevelTiering`
+
 var plants = map[string]planted{
+	"old feature level":             {checkLevels, "internal/log/a.go", oldLevel, "delete the comparison"},
+	"old level in a migration":      {checkLevels, "internal/cluster/migration/a.go", oldLevel, ""},
+	"feature level as a number":     {checkLevels, "internal/log/a.go", `var has = image.FeatureLevel() > 9`, "use its name"},
 	"upward import":                 {checkLayers, "internal/log/a.go", `import "holdfast/internal/api"`, "log may not import api"},
 	"cobra below cli":               {checkTerminals, "internal/log/a.go", `import "github.com/spf13/cobra"`, "only cli knows"},
 	"stderr below cli":              {checkTerminals, "internal/log/a.go", `import "os"; var w = os.Stderr`, "os.Stderr"},

@@ -38,8 +38,7 @@ func balanceCommand(a *app) *cobra.Command {
 		Example: "  holdfast cluster balance --dry-run\n  holdfast cluster balance\n  holdfast cluster balance --yes --wait 2h\n" +
 			"  holdfast cluster balance --cancel"}
 	cmd.Flags().IntVar(&o.expect, "expect", 0, "first wait until so many brokers are up")
-	cmd.Flags().BoolVar(&o.ifPossible, "if-possible", false,
-		"only warn if the balance cannot begin, such as before an upgrade is finalised")
+	cmd.Flags().BoolVar(&o.ifPossible, "if-possible", false, "only warn if the balance cannot begin")
 	o.bind(cmd, o.run)
 	return cmd
 }

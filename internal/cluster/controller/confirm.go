@@ -3,8 +3,8 @@ package controller
 import "holdfast/internal/protocol/kafka"
 
 // Confirm returns a no-op command that asks the controller how far the metadata log is committed.
-// Reply.Confirmation reads the result. The command is an empty CreateTopics, so that controllers of every version
-// can answer it.
+// Reply.Confirmation reads the result. The command is an empty CreateTopics, which is also its form on the
+// wire.
 func Confirm() Command { return CreateTopics{ValidateOnly: true} }
 
 // IsConfirm reports whether the command is the no-op command that Confirm returns.

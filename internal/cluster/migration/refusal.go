@@ -13,9 +13,9 @@ import (
 const previousRelease = "release 0.7.0"
 
 // PauseAdvice is for the operator of a cluster whose migration sets deletion.paused.
-const PauseAdvice = "No record or offset is deleted until you run `holdfast cluster config set --delete deletion.paused`, so do that " +
-	"before the disks fill. To keep all records of a compacted topic, first run `holdfast topic alter NAME --set cleanup.policy=delete " +
-	"--set retention.ms=-1 --set retention.bytes=-1`"
+const PauseAdvice = "Retention, compaction and the expiry of offsets are paused until you run `holdfast cluster config set --delete " +
+	"deletion.paused`, so do that before the disks fill. To keep all records of a compacted topic, first run `holdfast topic alter NAME " +
+	"--set cleanup.policy=delete --set retention.ms=-1 --set retention.bytes=-1`"
 
 // listedMax bounds each list in a refusal.
 const listedMax = 100
