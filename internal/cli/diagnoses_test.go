@@ -40,8 +40,7 @@ func TestClusterControllers_SaysWhatToDoWithoutAMajority(t *testing.T) {
 	c.ControlKey(int16(kmsg.DescribeQuorum), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		answer := request.ResponseKind().(*kmsg.DescribeQuorumResponse)
-		answer.Topics = []kmsg.DescribeQuorumResponseTopic{{
-			Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{ErrorCode: kerr.NotLeaderForPartition.Code}}}}
+		answer.ErrorCode = kerr.NotController.Code
 		return answer, nil, true
 	})
 	hf(t, "", "cluster", "controllers", "-b", addr).want(t, 1, "only while most voters run", "Start the brokers that are down")

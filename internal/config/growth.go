@@ -30,8 +30,8 @@ type Growth struct {
 
 var growthTable = []Key{
 	{Name: ReplaceAfterKey, Type: Long, Default: "1800000", Rule: atLeast(-1), Importance: High, Dynamic: true, Travel: compared,
-		Doc: "How long a broker is down before its replicas are copied to other brokers; -1: never. Finalising the upgrade of an " +
-			"older cluster sets it to -1. The value on the controller applies."},
+		Doc: "How long a broker is down before its replicas are copied to other brokers; -1: never. The migration of a cluster " +
+			"below feature level 11 sets it to -1. The value on the controller applies."},
 	{Name: MoveRateKey, Type: Long, Default: "33554432", Rule: atLeast(1024), Importance: Medium, Dynamic: true, Travel: compared,
 		Doc: "Bytes per second that each broker copies for drains, balances and replacements, on top of what producers write to " +
 			"those partitions. A partition below min.insync.replicas is copied at full speed."},
@@ -41,7 +41,7 @@ var growthTable = []Key{
 	{Name: DeletedKeptForKey, Type: Long, Default: "86400000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
 		Travel: compared,
 		Doc: "How long a deleted topic is kept, so that `holdfast topic undelete` can bring it back, and how long a removed topic " +
-			"setting still keeps its records; 0: not at all. Finalising the upgrade of an older cluster sets it to 0. " +
+			"setting still keeps its records; 0: not at all. The migration of a cluster below feature level 12 sets it to 0. " +
 			"The value on the controller applies."},
 	{Name: PurgeFillKey, Type: Int, Default: "85", Rule: between(10, 98), Importance: Low, Dynamic: true, Travel: compared,
 		Doc: "How full a disk gets before the deleted topics on it are purged, the oldest first. The value on the controller applies."},

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/policy"
+	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
 )
@@ -54,7 +55,14 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 	for image := n.quorum.Image(); image.FeatureLevel() < meta.MinServingLevel; image = n.quorum.Image() {
 		if n.o.Config.Migrate && migration.IsNeeded(image) {
 			old = image
-			n.noteMigrationWait(n.askToMigrate(ctx))
+			switch err := n.askToMigrate(ctx); {
+			case err == nil:
+				n.migrationWait.Store(nil)
+			case errors.Is(err, quorum.ErrNoSpace):
+				return fmt.Errorf("migrate the metadata: %w", err)
+			default:
+				n.migrationWait.Store(new("waiting to migrate the metadata: " + textOf(err)))
+			}
 		}
 		if err := n.wait(ctx, migrationPause); err != nil {
 			return fmt.Errorf("wait for metadata of feature level %d: %w", meta.MinServingLevel, err)
@@ -63,47 +71,56 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 	if old == nil {
 		return nil
 	}
-	n.o.Log.Info("the metadata is migrated; remove "+config.MigrateKey, "from", old.FeatureLevel(), "to", meta.MinServingLevel)
+	n.o.Log.Info("the metadata is migrated, and needs "+config.MigrateKey+" no longer", "from", old.FeatureLevel(), "to", meta.MinServingLevel)
 	if policy.Pauses(n.quorum.Image().Config(meta.ClusterResource())) {
 		n.o.Log.Warn("deletion.paused=true is set. " + migration.PauseAdvice)
 	}
 	return nil
 }
 
+// askToMigrate returns nil if the controller has agreed, or if none has answered in time.
 func (n *Node) askToMigrate(ctx context.Context) error {
 	ctx, cancel := clock.Within(ctx, n.o.Env.Clock, migrationTry)
 	defer cancel()
 	_, err := n.quorum.Submit(ctx, controller.JoinMigration{Broker: n.dir.Identity().NodeID})
 	if _, isRefused := errors.AsType[*controller.Error](err); isRefused && migration.Obstacle(n.quorum.Image()) == "" {
-		return &controller.Error{Message: fmt.Sprintf("the controller, broker %d, runs an older version. Stop all brokers, and start them "+
-			"with this version and %s=true", n.quorum.Leader(), config.MigrateKey)}
+		return fmt.Errorf("the controller, broker %d, runs an older version. Stop all brokers, and start them with this version and %s=true",
+			n.quorum.Leader(), config.MigrateKey)
 	}
 	if err == nil {
 		_, err = n.quorum.Submit(ctx, controller.FinalizeLevel{Level: meta.MinServingLevel})
 	}
+	if ctx.Err() != nil {
+		return nil
+	}
 	return err
 }
 
-func (n *Node) noteMigrationWait(err error) {
-	var reason *string
+// textOf leaves out the Kafka error code of a controller's refusal.
+func textOf(err error) string {
 	if refusal, ok := errors.AsType[*controller.Error](err); ok {
-		reason = new("waiting to migrate the metadata: " + refusal.Message)
+		return refusal.Message
 	}
-	n.migrationWait.Store(reason)
+	return err.Error()
 }
 
-// oldMetadataWait says why a start with old metadata waits, or returns "" if that is not the reason.
+// oldMetadataWait returns the beginning of the reason why a start with old metadata waits, or "" for other metadata.
 func (n *Node) oldMetadataWait() string {
 	image := n.quorum.Image()
-	if reason := n.migrationWait.Load(); reason != nil {
-		return *reason
-	}
 	switch {
 	case !migration.IsNeeded(image):
 		return ""
 	case n.o.Config.Migrate:
-		return "waiting to migrate the metadata: all brokers must run this version with " + config.MigrateKey + "=true"
+		return "the migration needs all brokers, with this version and " + config.MigrateKey + "=true; "
 	}
-	return fmt.Sprintf("this broker's metadata has feature level %d; waiting up to a minute for level %d from the other brokers",
-		image.FeatureLevel(), meta.MinServingLevel)
+	return fmt.Sprintf("the metadata here has feature level %d, and this broker exits unless the others bring it to level %d "+
+		"within a minute; ", image.FeatureLevel(), meta.MinServingLevel)
+}
+
+// keepCleanShutdown lets the clean shutdown before this start count for the next one. No log must have been opened.
+func (n *Node) keepCleanShutdown() {
+	n.dir.SetEpoch(n.dir.PreviousEpoch())
+	if n.runs.last.Complete {
+		_ = n.dir.Runs().Note(n.runs.last) // After a failure, the next start only keeps more.
+	}
 }

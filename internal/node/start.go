@@ -81,7 +81,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	}
 	epoch, err := n.register(ctx, background)
 	if migration.IsNeeded(n.quorum.Image()) && !errors.Is(err, quorum.ErrOlderCopy) {
-		n.dir.SetEpoch(n.dir.PreviousEpoch()) // No log was opened, so a clean shutdown before this start still counts.
+		n.keepCleanShutdown()
 	}
 	if refusal, ok := errors.AsType[*migration.RefusedError](err); ok {
 		return fmt.Errorf("data directory %s: %w", n.o.DataDir, refusal)

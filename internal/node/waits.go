@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/reach"
@@ -41,9 +42,9 @@ func (n *Node) sayWaits(ctx context.Context) {
 			n.o.Log.Warn("waiting: " + d.Fork)
 			continue
 		}
-		if reason := n.oldMetadataWait(); reason != "" {
-			n.waits.Store(&reason)
-			n.o.Log.Warn(reason)
+		if reason := n.migrationWait.Load(); reason != nil {
+			n.waits.Store(reason)
+			n.o.Log.Warn(*reason)
 			continue
 		}
 		if own := n.dir.Identity(); d.Leader == own.NodeID && !slices.ContainsFunc(d.Voters, func(v quorum.Replica) bool { return v.Directory == own.DirectoryID }) {
@@ -53,7 +54,7 @@ func (n *Node) sayWaits(ctx context.Context) {
 			n.o.Log.Error(reason + "; set another node.id for this one, or stop the other")
 			continue
 		}
-		reason := n.whyStartWaits(ctx, d.Leader)
+		reason := n.oldMetadataWait() + n.whyStartWaits(ctx, d.Leader)
 		if ctx.Err() != nil { // The broker has registered meanwhile, and the probes were cut short.
 			return
 		}
@@ -76,6 +77,9 @@ func (n *Node) whyStartWaits(ctx context.Context, leader kafka.BrokerID) string 
 		return "waiting until this broker can connect to the others" + brokenLinksSuffix(broken)
 	}
 	reason := startWaitsFor(leader)
+	if leader == kafka.NoBroker && migration.IsNeeded(n.quorum.Image()) && !n.o.Config.Migrate {
+		reason = "no controller is known" // Brokers with old metadata elect none, so no disk need be lost.
+	}
 	if leader != kafka.NoBroker {
 		if hidden := n.hidden(probeSelf()); hidden != "" {
 			return hidden + brokenLinksSuffix(broken)

@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -60,10 +59,9 @@ func (s *survey) awaitMetadata(ctx context.Context, now clock.Clock, brokers []i
 	}
 }
 
-// appliedBy returns the metadata offset up to which a broker has applied changes. Older brokers report only the
-// committed offset, which is used instead.
+// appliedBy returns the metadata offset up to which a broker has applied changes.
 func appliedBy(s report.BrokerStatus) kafka.Offset {
-	return cmp.Or(s.Quorum.Applied, s.Quorum.Committed)
+	return s.Quorum.Applied
 }
 
 // addUnappliedDemotion adds a "demoted" health check for each broker whose disk is so slow that the broker has not

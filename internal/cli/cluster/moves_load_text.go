@@ -22,7 +22,7 @@ func changeText(s reassignment.Status, now, after any) string {
 }
 
 // trafficText formats a table with each broker's traffic before and after the reassignments, or says why the traffic
-// is unknown. It returns "" if the controller runs an older version.
+// is unknown. It returns "" if the status says nothing about traffic.
 func trafficText(s reassignment.Status) string {
 	switch {
 	case !s.TrafficKnown && !s.Balancing && s.RunningCount+s.PlannedCount > 0:

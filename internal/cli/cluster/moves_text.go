@@ -58,7 +58,7 @@ func brokerTableText(s reassignment.Status) string {
 		if b.DiskPercent >= 0 {
 			disk = fmt.Sprintf("%d%%", b.DiskPercent)
 		}
-		if b.DiskPercent >= 0 && b.Now.DiskPercent > 0 { // An older controller does not predict the disk usage.
+		if b.DiskPercent >= 0 && b.Now.DiskPercent > 0 {
 			disk = change(disk, fmt.Sprintf("%d%%", b.After.DiskPercent))
 		}
 		if b.Crowded {

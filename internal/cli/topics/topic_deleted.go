@@ -32,7 +32,7 @@ func fetchDeleted(ctx context.Context, a *App) (deletedTopics, error) {
 	deletions, err := ops.Deletions(ctx, a.Conn)
 	switch {
 	case errors.Is(err, ops.ErrNoSuchReport):
-		found.noneKept = fmt.Sprintf("Deletions on %s are final: a broker runs an older version, or is not Holdfast.", a.Target)
+		found.noneKept = fmt.Sprintf("Deletions on %s are final: a broker there is not Holdfast.", a.Target)
 	case err != nil:
 		return found, fmt.Errorf("ask for the deleted topics: %w", err)
 	case deletions.KeptForMs == 0:

@@ -82,7 +82,7 @@ func TestMigration_StartsNothingThatDeletesOrMoves(t *testing.T) {
 		file  *config.Broker
 		want  map[string]string
 	}{
-		"nothing is compacted":        {7, "a", defaults, map[string]string{replace: "-1", kept: "0"}},
+		"another file may compact":    {7, "a", defaults, map[string]string{replace: "-1", kept: "0", paused: "true"}},
 		"compaction would start":      {7, "a", compacts, map[string]string{replace: "-1", kept: "0", paused: "true"}},
 		"compaction runs already":     {8, "a", compacts, map[string]string{replace: "-1", kept: "0"}},
 		"the file keeps topics":       {10, "a", file(kept, "5000"), map[string]string{replace: "-1"}},

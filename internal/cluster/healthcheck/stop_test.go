@@ -104,7 +104,7 @@ func TestCanStop(t *testing.T) {
 		if v.Worst() != x.want || !strings.Contains(said, x.says) || (v.Tightest != "") != (x.want == yes) {
 			t.Errorf("%s: severity %d, want %d and %q:\n%s", x.name, v.Worst(), x.want, x.says, said)
 		}
-		incurable := []string{"the only copy", "min ISR is all", "the only voter", "another is silent", "other brokers"}
+		incurable := []string{"the only copy", "min ISR is all", "the only voter", "other brokers"}
 		r := c.CanReplace(digits(x.stop)[0])
 		if len(x.stop) == 1 && (len(r.Reasons) == 0) != (x.want == yes || slices.Contains(incurable, x.name)) {
 			t.Errorf("%s: an upgrade is told %+v", x.name, r)

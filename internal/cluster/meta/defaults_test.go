@@ -27,9 +27,8 @@ func TestDefaults_CountAsSettingsAndSurviveASnapshot(t *testing.T) {
 		record meta.Record
 		moves  bool
 	}{
-		{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.LevelCompaction}, false},
-		{broker(3, kafka.RoleBoth), false},
-		{&meta.FeatureLevelRecord{Level: meta.LevelDeletion}, true},
+		{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.MinServingLevel}, false},
+		{broker(3, kafka.RoleBoth), true},
 		{defaultsSamples()["stated-nothing"], true},
 		{defaultsSamples()["stated"], true},
 		{defaultsSamples()["stored"], true},

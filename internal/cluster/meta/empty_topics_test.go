@@ -24,14 +24,12 @@ func TestEmptyTopics_InDoubtATopicIsNotEmpty(t *testing.T) {
 	id := kafka.TopicIDPartition{TopicID: topicID(3), Partition: 1}
 	name := meta.WithID("reply", id.TopicID)
 	type topic struct {
-		level  meta.FeatureLevel
 		second *meta.PartitionRecord
 		fate   *meta.TopicLifecycle
 		more   []meta.Record
 	}
 	for doubt, change := range map[string]func(*topic){
 		"":                     func(*topic) {},
-		"an older level":       func(x *topic) { x.level-- },
 		"not deleted":          func(x *topic) { x.fate.Name, x.fate.Deleted = "reply", nil },
 		"undeleted before":     func(x *topic) { x.fate.Restored = true },
 		"no leader":            func(x *topic) { x.second.Leader = kafka.NoBroker },
@@ -45,11 +43,11 @@ func TestEmptyTopics_InDoubtATopicIsNotEmpty(t *testing.T) {
 		both := []kafka.BrokerID{1, 2}
 		first := meta.PartitionRecord{TopicID: id.TopicID, Replicas: both, Directories: make([]kafka.DirectoryID, 2), ISR: both, Leader: 1,
 			MinISR: 1, LowestMinISR: 1, TargetReplicas: 2}
-		x := topic{level: meta.LevelEmptyTopics, second: new(first),
+		x := topic{second: new(first),
 			fate: &meta.TopicLifecycle{ID: id.TopicID, Name: name, Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{}}}}
 		x.second.Index = 1
 		change(&x)
-		records := []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: x.level},
+		records := []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: meta.MinServingLevel},
 			&meta.TopicRecord{ID: id.TopicID, Name: "reply"}, &first, x.second, x.fate}
 		image, _ := mustApply(t, meta.Empty(), 0, append(records, x.more...)...)
 		if got, want := image.MayMarkEmpty(image.TopicByID(id.TopicID)), doubt == ""; got != want {

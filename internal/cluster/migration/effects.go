@@ -35,14 +35,18 @@ func Obstacle(image *meta.Image) string {
 // Effects are what a cluster has asked for in vain at its old level, and gets after the migration.
 type Effects struct {
 	Compacted []string // Compacted names the clients' topics whose compaction starts.
+	// MayCompactMore is true if the file of another broker may make compaction the default.
+	MayCompactMore bool
 	// ExpiresOffsets is true if a running group will lose its committed offsets in the topics that it has left.
 	ExpiresOffsets bool
 	ACLs           []string // ACLs describes the stored ACLs that have matched nobody so far.
 	Settings       []string // Settings names the settings that were ignored so far, each with its place.
 }
 
-// StartsDeletion reports whether the cluster would delete something that it has kept so far.
-func (e Effects) StartsDeletion() bool { return len(e.Compacted) > 0 || e.ExpiresOffsets }
+// StartsDeletion reports whether the cluster may delete something that it has kept so far.
+func (e Effects) StartsDeletion() bool {
+	return len(e.Compacted) > 0 || e.MayCompactMore || e.ExpiresOffsets
+}
 
 // actsFrom has the settings that can be set below the level from which they act.
 var actsFrom = map[string]meta.FeatureLevel{
@@ -74,8 +78,12 @@ func EffectsOn(image *meta.Image, file *config.Broker) (e Effects) {
 	}
 	broker := file.InForce(cluster, own)
 	for _, t := range image.Topics() {
-		if settings, _ := broker.TopicInForce(t.Configs); settings.Compact && level < meta.LevelCompaction && !kafka.IsInternalTopic(t.Name) {
+		switch settings, _ := broker.TopicInForce(t.Configs); {
+		case level >= meta.LevelCompaction || kafka.IsInternalTopic(t.Name):
+		case settings.Compact:
 			e.Compacted = append(e.Compacted, t.Name)
+		case t.Configs["cleanup.policy"] == "" && len(image.Brokers()) > 1:
+			e.MayCompactMore = true
 		}
 		for _, key := range ignored {
 			if t.Configs[key] != "" {

@@ -29,8 +29,8 @@ func (e *RefusedError) Error() string { return e.text }
 // Refuse returns the error for a broker with the configuration `file`, whose metadata is the image.
 func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 	var b strings.Builder
-	fmt.Fprintf(&b, "this broker's metadata has feature level %d, and this version needs level %d. No partition was opened, and the "+
-		"previous version still starts on this directory.\n", image.FeatureLevel(), meta.MinServingLevel)
+	fmt.Fprintf(&b, "this broker's metadata has feature level %d, and this version needs level %d. No partition was opened. The "+
+		"previous version still starts on this directory, once no broker of this version runs.\n", image.FeatureLevel(), meta.MinServingLevel)
 	if obstacle := Obstacle(image); obstacle != "" {
 		fmt.Fprintf(&b, "The level cannot be raised yet: %s.\nThen", obstacle)
 	} else if len(image.Brokers()) > 1 {
@@ -44,6 +44,9 @@ func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 		previousRelease, config.MigrateKey)
 	e := EffectsOn(image, file)
 	list(&b, "These topics will keep only the newest record of each key", e.Compacted)
+	if e.MayCompactMore {
+		b.WriteString("Topics without a cleanup.policy are compacted if the brokers' files make that the default.\n")
+	}
 	list(&b, "These ACLs match nobody today, and will take effect", e.ACLs)
 	list(&b, "These settings will take effect", e.Settings)
 	if e.ExpiresOffsets {

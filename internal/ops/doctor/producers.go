@@ -36,7 +36,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	}
 	givesCounts := slices.ContainsFunc(r.Producers, func(p drop.Producer) bool { return len(p.Evidence) > 0 })
 	for _, f := range r.BlindSpots {
-		// A broker that is down, or too old to track dropped records, is reported only if some producer has dropped
+		// A broker that is down is reported only if some producer has dropped
 		// records, because the counts shown may then be incomplete.
 		isDown := slices.ContainsFunc(c.Members, func(m risk.Member) bool { return m.ID == f.Broker && m.Down })
 		if givesCounts || !isDown {

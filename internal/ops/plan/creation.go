@@ -35,7 +35,7 @@ func lowReplicationOf(r kadm.CreateTopicResponse, factor int16, settings map[str
 	switch {
 	case r.Err != nil:
 		return LowReplication{}
-	// The warning is about min.insync.replicas, which Costs already reports. Older brokers say that only in the message.
+	// The warning is about min.insync.replicas, which Costs already reports.
 	case asked && strings.HasPrefix(r.ErrMessage, config.MinISRKey):
 		return LowReplication{}
 	case r.ErrMessage != "":

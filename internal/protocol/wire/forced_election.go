@@ -26,7 +26,7 @@ const UndecidedTag = 10_001
 // IncludeFailingTag is the tag that holds ForcedElection.IncludeFailing, if that is set.
 const IncludeFailingTag = 10_002
 
-// MissingTag is the tagged field Missing of the response to an ElectionGoOn. Older brokers do not send it.
+// MissingTag is the tagged field Missing of the response to an ElectionGoOn.
 const MissingTag = 111
 
 // The values of Missing say which kinds of records the response's message describes.

@@ -68,7 +68,7 @@ var safeSequences = []sequence{
 		allCatchUp},
 }
 
-// limits violate a demand. Each of them takes more than two failures.
+// limits violate a demand. Each takes more than two failures, or a new replica and two failures of which one is an unnoticed restore.
 var limits = []sequence{
 	{"a restored follower keeps a deleted key behind a crashed leader that has missed the tombstone", 3,
 		"shrink the ISR 2, write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, remove tombstones 0, catch up 2, elect 2, " +

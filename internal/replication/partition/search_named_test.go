@@ -66,6 +66,11 @@ func TestSearch_Limits(t *testing.T) {
 	expect(t, "it is also refused after a trim", mutant{},
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
+	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
+		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)
+	// This one also needs a restore that goes unnoticed. A replica that a reassignment adds is like the wiped one.
+	expect(t, "a deleted key returns", mutant{},
+		"send:p+ snapshot:B tombstone+ send:q+ reap wipe:C sync blackout:C start:C restore:B fetch:B", wrong)
 }
 
 // A broker crashes at every file operation with which it leaves a bad state.

@@ -464,7 +464,9 @@ func (x *execution) heal() {
 			continue
 		}
 		own := x.historyOf(m)
-		if !isDiverged(m.Err()) || len(x.missing) == 0 || len(shared(own, x.committed)) == len(own) && !x.isUncomparable(m) {
+		rest := own[len(shared(own, x.committed)):]
+		isPrefix := len(rest) == 0 || rest[0].isPart && len(rest[0].records) > 0 && find(x.committed, rest[0].records[0].name) != nil
+		if !isDiverged(m.Err()) || len(x.missing) == 0 || isPrefix && !x.isUncomparable(m) {
 			x.found(offline, "%s is offline: %v", m.name, m.Err())
 		}
 		x.wipe(m) // The operator moves the directory away, as the manual says.

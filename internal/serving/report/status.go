@@ -84,7 +84,7 @@ type QuorumStatus struct {
 	Committed kafka.Offset     `json:"committed_end"`
 	End       kafka.Offset     `json:"end"`
 	Voters    []kafka.BrokerID `json:"voters"`
-	// Applied is the end of what this broker answers from; 0: it is too old to tell.
+	// Applied is the end of what this broker answers from.
 	Applied kafka.Offset `json:"applied_end,omitempty"`
 }
 
