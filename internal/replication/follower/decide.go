@@ -190,6 +190,13 @@ func (f *Facts) mustRecopy(own compaction.FollowerLog, r *Response) bool {
 	return !f.HasMatched && !f.IsElectable && own.ServesDeleted(r.Told)
 }
 
+// EndsBlindSpot reports whether a follower that has appended the response lacks nothing that its leader may have acknowledged.
+// A new leader's high watermark can still be below records that the last one acknowledged. A replica that can be elected
+// without joining the ISR therefore also needs a record of the leader's own epoch, which comes after all of those.
+func (r *Response) EndsBlindSpot(end kafka.Offset, lastEpoch kafka.LeaderEpoch, isElectable bool) bool {
+	return end >= r.HighWatermark && (!isElectable || lastEpoch == r.Epoch)
+}
+
 // predatesRecovery reports whether there was a forced recovery, and the log has no epoch from then on.
 func (f *Facts) predatesRecovery() bool { return f.Forced.Covers(f.LastEpoch) }
 

@@ -744,7 +744,7 @@ func (m *model) append(x *replica, r response, step follower.Step) {
 	x.rules.Matched(x.end(), r.HighWatermark)
 	x.raiseStart(step.To)
 	if !r.IsPushed {
-		x.blind = x.blind.AfterFetch(r.Blind, x.end() >= r.HighWatermark)
+		x.blind = x.blind.AfterFetch(r.Blind, r.EndsBlindSpot(x.end(), x.lastEpoch(), x.isElectable))
 	}
 	l := m.leader
 	if r.Epoch != m.epoch {

@@ -258,7 +258,8 @@ func (p *Partition) appendResponse(step follower.Step, r *Replicated, a *after) 
 	err := p.takeOverLocked(r, a)
 	if !r.IsPushed {
 		p.noteHorizonLocked(r.Told)
-		p.mu.blind = p.mu.blind.AfterFetch(r.Blind, p.log.End() >= r.HighWatermark)
+		lastEpoch, end := p.log.Tail()
+		p.mu.blind = p.mu.blind.AfterFetch(r.Blind, r.EndsBlindSpot(end, lastEpoch, p.mu.following.electable))
 	}
 	p.mu.Unlock()
 	if err != nil {

@@ -107,6 +107,8 @@ func (x *execution) submit(m *member, c *client, b *offered) *write {
 	case x.mayPostpone(w.Code):
 	case w.Code == kafka.ErrUnknownProducerID && original != nil && x.isInDoubt(original):
 		c.isGone = true
+	case w.Code == kafka.ErrOutOfOrderSequenceNumber && original == nil && x.isOvertaken(before.Epoch, c, b):
+		c.isGone = true
 	case w.Code != kafka.ErrNone:
 		x.found(refused, "%s refuses %s with %v: %s", m.name, b.name, w.Code, w.Message)
 	case isAppended && m.disk.Full():
@@ -129,6 +131,16 @@ func (x *execution) mayPostpone(code kafka.ErrorCode) bool {
 // tell whether the store had it, so the manual says that its retry is refused.
 func (x *execution) isInDoubt(s *stored) bool {
 	return x.tiering != nil && s.LeaderEpoch < x.state.Forced.LostAt() && s.BaseOffset < x.tier.Start
+}
+
+// isOvertaken reports whether the forced recovery of a tiered partition has replaced an unanswered batch by the store's records,
+// and has kept a later batch of its producer. To store the retry would then reorder them, and to acknowledge it would lose it.
+func (x *execution) isOvertaken(epoch kafka.LeaderEpoch, c *client, b *offered) bool {
+	isKept := func(later *offered) bool {
+		s := find(x.histories[epoch].batches, later.name)
+		return s != nil && s.LeaderEpoch < x.state.Forced.LostAt()
+	}
+	return x.tiering != nil && !b.isAcked && slices.ContainsFunc(c.batches[slices.Index(c.batches, b)+1:], isKept)
 }
 
 // mark sends a client's marker.

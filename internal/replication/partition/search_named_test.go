@@ -35,9 +35,10 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"a window has the offset to which a log rewinds": "padded send:p checkpoint kill:A send:n+ send:nn+ trim:2 start:A+ restart:A",
 		"a window has the offset at which it restarts":   "padded send:p checkpoint kill:A send:n+ trim:1 start:A+ restart:A",
 
-		"a late follower meets a leader that began anew": "send:p+ stall:C send:q+ trim:2 wipe:B sync blackout:B",
-		"that leader has rewound":                        "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
-		"only the next leader can compare a follower":    "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
+		"a late follower meets a leader that began anew":                    "send:p+ stall:C send:q+ trim:2 wipe:B sync blackout:B",
+		"that leader has rewound":                                           "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
+		"only the next leader can compare a follower":                       "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
+		"a restored replica has reached only a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
 
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
 		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
@@ -45,13 +46,14 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
 		"compaction removes the window of the log start": "send:p+ retain+ send:t+ abort+ send:q+ reap blackout:A",
 
-		"a forced leader continues the store":        "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
-		"it has records beyond the store":            "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
-		"the store's records end inside its batch":   "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
-		"its own records are evicted later":          "send:p fetch:B restart:B force:B start:A+ evict:1",
-		"the store's records are deleted":            "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
-		"a forced leader ends inside a batch":        "send:qq+ trim:1+ wipe:B copy:B force:B",
-		"a follower is empty after given-up records": "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
+		"a forced leader continues the store":               "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
+		"it has records beyond the store":                   "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
+		"the store's records end inside its batch":          "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
+		"its own records are evicted later":                 "send:p fetch:B restart:B force:B start:A+ evict:1",
+		"the store has replaced the earlier of two batches": "send:pp send:p power:A send:nn+ evict:2+ force:A",
+		"the store's records are deleted":                   "send:n+ evict:1 send:p kill:A send:q+ trim:2 force:A",
+		"a forced leader ends inside a batch":               "send:qq+ trim:1+ wipe:B copy:B force:B",
+		"a follower is empty after given-up records":        "send:n+ stall:C send:p+ trim:2+ force:C start:B+ send:q+ trim:2",
 	} {
 		expect(t, name, mutant{}, line, "")
 	}
