@@ -78,7 +78,7 @@ func TestLevels_UpgradeWithAWayBack(t *testing.T) {
 			}
 		}
 		roll(newest, f.Brokers[:2]...)
-		if said := f.Finalize(c); !strings.Contains(said, "broker 3 runs an older version") || strings.Contains(said, "broker 1") {
+		if said := f.Finalize(c); !strings.Contains(said, "broker 3 last ran an older version") || strings.Contains(said, "broker 1") {
 			t.Errorf("finalise beside an older broker: %q", said)
 		}
 		roll(newest, f.Brokers[2])
@@ -94,7 +94,7 @@ func TestLevels_UpgradeWithAWayBack(t *testing.T) {
 		late.Level = old
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := late.Start(ctx); err == nil || !strings.Contains(err.Error(), "use the cluster's version of holdfast") {
+		if err := late.Start(ctx); err == nil || !strings.Contains(err.Error(), "start broker 2 with a newer version") {
 			t.Errorf("an older version after that: %v", err)
 		}
 		late.Node, late.Level = nil, newest

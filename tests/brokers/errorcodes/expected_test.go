@@ -36,7 +36,7 @@ var retried = map[string]string{
 	"JoinGroup":                      coordinator + "UNKNOWN_MEMBER_ID",
 	"SyncGroup":                      moved + rejoin,
 	"Heartbeat":                      moved + rejoin,
-	"LeaveGroup":                     coordinator,
+	"LeaveGroup":                     coordinator + " UNKNOWN_MEMBER_ID", // Before version 3, the member's code is that of the response.
 	"OffsetCommit.Topics.Partitions": coordinator + timeout,
 	"OffsetFetch":                    coordinator,
 	"ConsumerGroupHeartbeat":         coordinator + "UNKNOWN_MEMBER_ID FENCED_MEMBER_EPOCH",
