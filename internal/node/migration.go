@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/migration"
-	"holdfast/internal/cluster/policy"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
 )
 
 const (
@@ -54,6 +54,11 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 	var old *meta.Image // the last one that this broker has asked to migrate
 	for image := n.quorum.Image(); image.FeatureLevel() < meta.MinServingLevel; image = n.quorum.Image() {
 		if n.o.Config.Migrate && migration.IsNeeded(image) {
+			// Only a registered broker sends heartbeats, and it sends them to the controller, which now refuses all its commands.
+			if id := n.lastHeartbeat.Load(); id != nil && n.quorum.Leader() == n.dir.Identity().NodeID && n.quorum.LacksServingLevel(ctx) {
+				return fmt.Errorf("migrate the metadata: broker %d is still running an older version, and this one cannot be "+
+					"its controller. Stop all brokers, and then start them with this version and %s=true", *id, config.MigrateKey)
+			}
 			old = image
 			switch err := n.askToMigrate(ctx); {
 			case err == nil:
@@ -71,9 +76,10 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 	if old == nil {
 		return nil
 	}
-	n.o.Log.Info("the metadata is migrated, and needs "+config.MigrateKey+" no longer", "from", old.FeatureLevel(), "to", meta.MinServingLevel)
-	if policy.Pauses(n.quorum.Image().Config(meta.ClusterResource())) {
-		n.o.Log.Warn("deletion.paused=true is set. " + migration.PauseAdvice)
+	n.o.Log.Warn(fmt.Sprintf("the metadata was migrated from feature level %d to %d, and releases before 0.7.0 no longer open it",
+		old.FeatureLevel(), meta.MinServingLevel))
+	if notice := migration.EffectsOn(old, n.o.Config).PauseNotice(); notice != "" {
+		n.o.Log.Warn(notice)
 	}
 	return nil
 }
@@ -113,8 +119,15 @@ func (n *Node) oldMetadataWait() string {
 	case n.o.Config.Migrate:
 		return "the migration needs all brokers, with this version and " + config.MigrateKey + "=true; "
 	}
-	return fmt.Sprintf("the metadata here has feature level %d, and this broker exits unless the others bring it to level %d "+
-		"within a minute; ", image.FeatureLevel(), meta.MinServingLevel)
+	return fmt.Sprintf("the metadata here has feature level %d and %s is not set, so this broker exits unless the others bring it to "+
+		"level %d within a minute; ", image.FeatureLevel(), config.MigrateKey, meta.MinServingLevel)
+}
+
+// noteHeartbeat remembers that a broker has taken this one for its controller before the metadata was migrated.
+func (n *Node) noteHeartbeat(from kafka.BrokerID, image *meta.Image) {
+	if migration.IsNeeded(image) {
+		n.lastHeartbeat.Store(&from)
+	}
 }
 
 // keepCleanShutdown lets the clean shutdown before this start count for the next one. No log must have been opened.

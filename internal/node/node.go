@@ -29,6 +29,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/compactionsvc"
 	"holdfast/internal/replication/fetcher"
@@ -153,6 +154,8 @@ type Node struct {
 	stopErr error
 	// migrationWait is why the controller has refused to migrate the metadata, or nil.
 	migrationWait atomic.Pointer[string]
+	// lastHeartbeat is the broker of noteHeartbeat, or nil.
+	lastHeartbeat atomic.Pointer[kafka.BrokerID]
 	// adminDoor has what the admin listener encrypts with.
 	adminDoor server.Listener
 	// trail is the audit log; nil: there is none.

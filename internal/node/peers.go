@@ -189,6 +189,7 @@ func (n *Node) services() api.Services {
 		},
 		Heartbeat: func(ctx context.Context, from auth.Identity, q *wire.ReportHeartbeatRequest) *wire.ReportHeartbeatResponse {
 			if p := n.present.Load(); p != nil {
+				n.noteHeartbeat(from.Broker, p.quorum.Image())
 				return p.life.Heartbeat(ctx, from, q)
 			}
 			out := wire.NewReportHeartbeatResponse()

@@ -155,8 +155,9 @@ func TestMigration_ACrashAtAnyPointLosesNothing(t *testing.T) {
 				if err := r.Stop(); err != nil {
 					t.Fatal(err)
 				}
-				if image, _ := storedMetadata(t, r.Env); image.Config(meta.ClusterResource())[config.DeletionPausedKey] != "true" || t.Failed() {
-					t.Errorf("after a crash at file operation %d, the cluster's settings are %v", point, image.Config(meta.ClusterResource()))
+				image, _ := storedMetadata(t, r.Env)
+				if settings := image.Config(meta.ClusterResource()); settings[config.DeletionPausedKey] != "true" || t.Failed() {
+					t.Errorf("after a crash at file operation %d, the cluster's settings are %v", point, settings)
 				}
 			})
 		}

@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
 	"holdfast/internal/config"
@@ -243,6 +244,10 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		a.Talk("deletion is paused until `holdfast cluster config set --delete deletion.paused`")
 	} else {
 		a.Talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
+	}
+	if old := d.Remains().Image; migration.IsNeeded(old) {
+		a.Talk("the metadata has feature level %d, so start each survivor with %s=true. They serve clients once all of them run; "+
+			"see docs/reference/upgrades.md", old.FeatureLevel(), config.MigrateKey)
 	}
 	if o.survivors != "" {
 		a.Talk("then add each of the other survivors, on its own machine:\n  %s",

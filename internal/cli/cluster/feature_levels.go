@@ -133,6 +133,9 @@ func (a *app) unfinishedUpgrade(ctx context.Context, l featureLevels) []string {
 	if !l.isPending() {
 		return nil
 	}
+	if l.isBelowMinimum() {
+		return []string{fmt.Sprintf("an upgrade is not finished: the feature level is %d; see `holdfast upgrade-check`", l.finalized)}
+	}
 	switch refusal, err := a.checkFinalize(ctx, l); {
 	case err != nil:
 		return nil
@@ -140,5 +143,5 @@ func (a *app) unfinishedUpgrade(ctx context.Context, l featureLevels) []string {
 		return []string{fmt.Sprintf("an upgrade is not finished: %v", refusal)}
 	}
 	return []string{fmt.Sprintf("feature level %d waits to be finalised with `holdfast cluster upgrade`; until then each broker "+
-		"can go back to the older version", l.newest)}
+		"can go back to a version that knows level %d", l.newest, l.finalized)}
 }

@@ -240,6 +240,6 @@ func (s *upgradeState) levelText() string {
 	default:
 		fmt.Fprintf(&b, "The cluster uses feature level %d, and an upgrade is not finished: %s\n", s.Level, s.Waits)
 	}
-	fmt.Fprintf(&b, "Until then each broker can go back to the older version.\n%s", newFeaturesText(s.Level, s.Newest))
+	fmt.Fprintf(&b, "Until then each broker can go back to a version that knows level %d.\n%s", s.Level, newFeaturesText(s.Level, s.Newest))
 	return b.String()
 }

@@ -34,6 +34,8 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 	for _, b := range d.image.Brokers() {
 		switch {
 		case b.FeatureLevel() >= c.Level:
+		case migration.IsNeeded(d.image):
+			reasons = append(reasons, fmt.Sprintf("broker %d has not joined the migration", b.ID))
 		case b.IsExpected():
 			reasons = append(reasons, fmt.Sprintf("broker %d has not joined since the cluster was founded", b.ID))
 		default:

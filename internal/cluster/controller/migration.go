@@ -35,7 +35,8 @@ func decideMigration(d *decision, command Command) ([]meta.Record, Reply, error)
 	_, joins := command.(JoinMigration)
 	if raise, _ := command.(FinalizeLevel); !joins && raise != (FinalizeLevel{Level: meta.MinServingLevel}) {
 		return nil, Reply{}, refuse(kafka.ErrUnsupportedVersion, "the cluster is being migrated from feature level %d to %d, and takes no "+
-			"other change: stop all brokers of older versions, and see docs/reference/upgrades.md", d.image.FeatureLevel(), meta.MinServingLevel)
+			"other change: stop all brokers of older versions, and see docs/reference/upgrades.md",
+			d.image.FeatureLevel(), meta.MinServingLevel)
 	}
 	if obstacle := migration.Obstacle(d.image); obstacle != "" {
 		return nil, Reply{}, refuse(kafka.ErrInvalidUpdateVersion, "%s", obstacle)

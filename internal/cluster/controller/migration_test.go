@@ -41,7 +41,7 @@ func TestMigration_WaitsForAllBrokersAndGoesNoFurther(t *testing.T) {
 		w := oldWorld(t, level)
 		epoch := w.epoch(1)
 		w.mustDo(controller.JoinMigration{Broker: 1})
-		w.mustRefuse(migrate, "broker 2 last ran an older version")
+		w.mustRefuse(migrate, "broker 2 has not joined the migration")
 		w.mustDo(controller.JoinMigration{Broker: 2})
 		for _, other := range []controller.Command{registration(1, 2), create(topic("a", 1, 1)), controller.FollowUp{},
 			controller.FinalizeLevel{Level: meta.FeatureLevelMax}, controller.FinalizeLevel{Level: migrate.Level, ValidateOnly: true}} {

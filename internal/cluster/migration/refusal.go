@@ -12,10 +12,23 @@ import (
 // previousRelease is the last release that serves at every level below meta.MinServingLevel.
 const previousRelease = "release 0.7.0"
 
-// PauseAdvice is for the operator of a cluster whose migration sets deletion.paused.
-const PauseAdvice = "Retention, compaction and the expiry of offsets are paused until you run `holdfast cluster config set --delete " +
-	"deletion.paused`, so do that before the disks fill. To keep all records of a compacted topic, first run `holdfast topic alter NAME " +
-	"--set cleanup.policy=delete --set retention.ms=-1 --set retention.bytes=-1`"
+// PauseNotice says why the migration sets deletion.paused, and what to do then. It returns "" if the migration does not.
+func (e Effects) PauseNotice() string {
+	var reasons []string
+	advice := "Retention is paused too, so run `holdfast cluster config set --delete deletion.paused` before the disks fill"
+	if len(e.Compacted) > 0 || e.MayCompactMore {
+		reasons = append(reasons, "compaction starts in all topics whose cleanup.policy is compact")
+		advice += ". To keep all records of such a topic, first run `holdfast topic alter NAME --set cleanup.policy=delete " +
+			"--set retention.ms=-1 --set retention.bytes=-1`"
+	}
+	if e.ExpiresOffsets {
+		reasons = append(reasons, "a running group's offsets begin to expire in the topics that it no longer reads")
+	}
+	if len(reasons) == 0 {
+		return ""
+	}
+	return "the migration sets deletion.paused=true, because " + strings.Join(reasons, ", and ") + ". " + advice
+}
 
 // listedMax bounds each list in a refusal.
 const listedMax = 100
@@ -30,7 +43,8 @@ func (e *RefusedError) Error() string { return e.text }
 func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 	var b strings.Builder
 	fmt.Fprintf(&b, "this broker's metadata has feature level %d, and this version needs level %d. No partition was opened. The "+
-		"previous version still starts on this directory, once no broker of this version runs.\n", image.FeatureLevel(), meta.MinServingLevel)
+		"previous version still starts on this directory, once no broker of this version runs.\n",
+		image.FeatureLevel(), meta.MinServingLevel)
 	if obstacle := Obstacle(image); obstacle != "" {
 		fmt.Fprintf(&b, "The level cannot be raised yet: %s.\nThen", obstacle)
 	} else if len(image.Brokers()) > 1 {
@@ -44,16 +58,12 @@ func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 		previousRelease, config.MigrateKey)
 	e := EffectsOn(image, file)
 	list(&b, "These topics will keep only the newest record of each key", e.Compacted)
-	if e.MayCompactMore {
-		b.WriteString("Topics without a cleanup.policy are compacted if the brokers' files make that the default.\n")
-	}
 	list(&b, "These ACLs match nobody today, and will take effect", e.ACLs)
 	list(&b, "These settings will take effect", e.Settings)
-	if e.ExpiresOffsets {
-		b.WriteString("A running group's offsets will expire in the topics that it has left.\n")
-	}
-	if e.StartsDeletion() {
-		fmt.Fprintf(&b, "%s=true therefore also sets deletion.paused=true. %s.\n", config.MigrateKey, PauseAdvice)
+	if notice := e.PauseNotice(); notice != "" {
+		fmt.Fprintf(&b, "With %s=true, %s.\n", config.MigrateKey, notice)
+	} else if len(e.ACLs)+len(e.Settings) == 0 {
+		b.WriteString("This metadata has no topic, ACL or setting that begins to act with the higher level.\n")
 	}
 	b.WriteString("See docs/reference/upgrades.md")
 	return &RefusedError{b.String()}
@@ -73,5 +83,6 @@ func list(b *strings.Builder, title string, items []string) {
 }
 
 // MissingBrokersAdvice is what to do about brokers that keep a migration waiting.
-const MissingBrokersAdvice = "Start each with this version and " + config.MigrateKey + "=true. A broker whose disk is lost may start with " +
-	"an empty directory. To remove one for good, start the cluster with " + previousRelease + " and run `holdfast cluster unregister`"
+const MissingBrokersAdvice = "Start each with this version and " + config.MigrateKey + "=true. If its disk is lost, or it is gone " +
+	"for good, start a broker with its id on an empty directory. Or start the cluster with " + previousRelease + ", and remove it with " +
+	"`holdfast cluster decommission`"

@@ -35,9 +35,10 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"a window has the offset to which a log rewinds": "padded send:p checkpoint kill:A send:n+ send:nn+ trim:2 start:A+ restart:A",
 		"a window has the offset at which it restarts":   "padded send:p checkpoint kill:A send:n+ trim:1 start:A+ restart:A",
 
-		"a late follower meets a leader that began anew":                    "send:p+ stall:C send:q+ trim:2 wipe:B sync blackout:B",
-		"that leader has rewound":                                           "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
-		"only the next leader can compare a follower":                       "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
+		"a late follower meets a leader that began anew": "send:p+ stall:C send:q+ trim:2 wipe:B sync blackout:B",
+		"that leader has rewound":                        "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
+		"only the next leader can compare a follower":    "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
+
 		"a restored replica has reached only a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
 
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",

@@ -3,6 +3,7 @@
 package cluster_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -88,11 +89,47 @@ func TestMigrationNothingIsLost(t *testing.T) {
 				}
 				return c.Start()
 			}
-			removeSetting := func(c *cluster.Cluster, _ *rand.Rand) error { return c.InTurn(func(n *cluster.Node) { n.Place.Set = nil }) }
+			removeSetting := func(c *cluster.Cluster, _ *rand.Rand) error {
+				return c.InTurn(func(n *cluster.Node) { n.Place.Set = nil })
+			}
 			inSteps(t, release, "three brokers of "+version+" are refused, start again, and migrate while they are killed",
 				refuse, migrate, removeSetting)
 		})
 	}
+}
+
+// A migrating controller refuses all commands, so it must not go on leading a broker of the older version.
+func TestMigrationGivesWayToARunningBroker(t *testing.T) {
+	t.Parallel()
+	old, now := rig.BinaryOf(t, rig.SchemaChecksRelease), rig.Binary(t)
+	mistake := func(c *cluster.Cluster, _ *rand.Rand) error {
+		running, restarted := c.Nodes[0], c.Nodes[1:]
+		err := running.Pause() // It cannot win the election.
+		for _, n := range restarted {
+			n.Kill()
+			n.Place.Binary, n.Place.Set = now, []string{"metadata.migrate=true"}
+		}
+		awaitWords := func(words string) error {
+			return c.Await(time.Minute, func(context.Context) error {
+				if len(restarted[0].Said(words))+len(restarted[1].Said(words)) == 0 {
+					return fmt.Errorf("no broker has said %q", words)
+				}
+				return nil
+			})
+		}
+		err = errors.Join(err, restarted[0].Launch(), restarted[1].Launch(), awaitWords("broker 1 has not joined the migration"))
+		running.Resume()
+		return errors.Join(err, awaitWords("broker 1 is still running an older version"), killAndReturn(c, old))
+	}
+	inSteps(t, rig.SchemaChecksRelease, "two brokers are started for a migration while the third still runs 0.6.0", mistake)
+}
+
+// killAndReturn starts all brokers again with an older binary.
+func killAndReturn(c *cluster.Cluster, binary string) error {
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	return errors.Join(switchAll(c, binary), c.Start())
 }
 
 func TestSnapshotOfAnOldLevelRejoins(t *testing.T) {
