@@ -57,7 +57,8 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 			// Only a registered broker sends heartbeats, and it sends them to the controller, which now refuses all its commands.
 			if id := n.lastHeartbeat.Load(); id != nil && n.quorum.Leader() == n.dir.Identity().NodeID && n.quorum.LacksServingLevel(ctx) {
 				return fmt.Errorf("migrate the metadata: broker %d is still running an older version, and this one cannot be "+
-					"its controller. Stop all brokers, and then start them with this version and %s=true", *id, config.MigrateKey)
+					"its controller. Start this one with its older version again, or stop all brokers and then start them with this "+
+					"version and %s=true", *id, config.MigrateKey)
 			}
 			old = image
 			switch err := n.askToMigrate(ctx); {
@@ -90,8 +91,8 @@ func (n *Node) askToMigrate(ctx context.Context) error {
 	defer cancel()
 	_, err := n.quorum.Submit(ctx, controller.JoinMigration{Broker: n.dir.Identity().NodeID})
 	if _, isRefused := errors.AsType[*controller.Error](err); isRefused && migration.Obstacle(n.quorum.Image()) == "" {
-		return fmt.Errorf("the controller, broker %d, runs an older version. Stop all brokers, and start them with this version and %s=true",
-			n.quorum.Leader(), config.MigrateKey)
+		return fmt.Errorf("the controller, broker %d, runs an older version. Stop all brokers, and start them with this version "+
+			"and %s=true", n.quorum.Leader(), config.MigrateKey)
 	}
 	if err == nil {
 		_, err = n.quorum.Submit(ctx, controller.FinalizeLevel{Level: meta.MinServingLevel})

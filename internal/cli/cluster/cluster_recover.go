@@ -242,6 +242,8 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		join = copyPrefix + join
 		a.Talk("done. Start broker %d at addresses of its own, and without the original's brokers in --bootstrap.", d.Identity().NodeID)
 		a.Talk("deletion is paused until `holdfast cluster config set --delete deletion.paused`")
+	} else if migration.IsNeeded(d.Remains().Image) {
+		a.Talk("done.")
 	} else {
 		a.Talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
 	}

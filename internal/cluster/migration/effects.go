@@ -24,7 +24,8 @@ func Obstacle(image *meta.Image) string {
 		name  string
 		since meta.FeatureLevel
 	}{{kafka.TransactionsTopic, meta.LevelTransactions}, {kafka.SchemasTopic, meta.LevelSchemas}} {
-		if t := cmp.Or(image.TopicByName(internal.name), image.TopicLike(internal.name)); t != nil && image.FeatureLevel() < internal.since {
+		t := cmp.Or(image.TopicByName(internal.name), image.TopicLike(internal.name))
+		if t != nil && image.FeatureLevel() < internal.since {
 			return fmt.Sprintf("a client has created the topic %s, and an internal topic needs that name. Start the cluster with %s, "+
 				"copy what you need of the topic, and run `%s`", t.Name, previousRelease, shell.Holdfast("topic delete", t.Name))
 		}

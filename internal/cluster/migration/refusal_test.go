@@ -30,7 +30,8 @@ func TestRefuse_ListsWhatBeginsToAct(t *testing.T) {
 		"10.0.0.0/8": meta.LevelDeletion, "slow.broker.ms in this broker's": meta.LevelDemotion, "Group:staff": meta.LevelGroupACLs,
 		"User:plain": 0, "holdfast cluster upgrade": meta.MinServingLevel, "metadata.migrate=true": meta.MinServingLevel}
 	for level := meta.LevelQuotas; level < meta.MinServingLevel; level++ {
-		image, _, err := meta.Empty().Apply(1, append([]meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: level}}, records...))
+		founded := []meta.Record{&meta.Cluster{ID: kafka.ClusterID{1}, FeatureLevel: level}}
+		image, _, err := meta.Empty().Apply(1, append(founded, records...))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -39,7 +39,7 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"that leader has rewound":                        "send:p+ stall:C elect:B+ send:qq+ trim:2 wipe:A sync blackout:A",
 		"only the next leader can compare a follower":    "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
 
-		"a restored replica has reached only a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
+		"a restored replica is only at a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
 
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
 		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
