@@ -1,7 +1,9 @@
 package partition_test
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -129,7 +131,11 @@ func followOnce(n, l *node) error {
 	var records []byte
 	if r.Range.Source != nil {
 		var err error
-		if records, err = r.Range.AppendAndRelease(nil); err != nil {
+		records, err = r.Range.AppendAndRelease(nil)
+		if errors.Is(err, io.EOF) && l.Offsets().Epoch != r.Offsets.Epoch { // It has become a follower, and has truncated the range.
+			return nil
+		}
+		if err != nil {
 			return err
 		}
 	}
