@@ -18,6 +18,9 @@ type following struct {
 	cutting bool
 	forced  isr.Surrender
 	rules   isr.Follower
+	// leaderBlind is the leader's blind spot, if knowsLeaderBlind.
+	leaderBlind      isr.BlindSpot
+	knowsLeaderBlind bool
 	// reporter hears of progress since records were pushed; see Pushes.Take.
 	reporter Reporter
 	pacing   reassignThrottle

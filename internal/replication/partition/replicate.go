@@ -258,6 +258,7 @@ func (p *Partition) appendResponse(step follower.Step, r *Replicated, a *after) 
 	err := p.takeOverLocked(r, a)
 	if !r.IsPushed {
 		p.noteHorizonLocked(r.Told)
+		p.mu.following.leaderBlind, p.mu.following.knowsLeaderBlind = r.Blind, true
 		lastEpoch, end := p.log.Tail()
 		p.mu.blind = p.mu.blind.AfterFetch(r.Blind, r.EndsBlindSpot(end, lastEpoch, p.mu.following.electable))
 	}

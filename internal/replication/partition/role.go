@@ -228,6 +228,10 @@ func (p *Partition) Follow(f Following) {
 			p.forgiveLocked()
 		}
 	}
+	// A leader adds a replica to the ISR only if it has all records of earlier epochs.
+	if x := &p.mu.following; f.InSync && !x.inSync && x.knowsLeaderBlind {
+		p.mu.blind = p.mu.blind.AfterFetch(x.leaderBlind, true)
+	}
 	p.mu.following.leader, p.mu.following.unthrottled, p.mu.following.electable = f.Leader, f.InSync || f.Demoted, f.Electable
 	p.mu.following.copies, p.mu.following.inSync = f.Copies, f.InSync
 	p.wakeRedirectedLocked(&a)
