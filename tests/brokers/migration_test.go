@@ -64,6 +64,9 @@ func usersData(image *meta.Image) map[string]bool {
 // The tests of each sample check its records, offsets and schemas after a migration.
 func TestMigration_EverySampleIsRefusedAndThenMigrated(t *testing.T) {
 	sizetest.Slow(t)
+	if sizetest.RaceSubset() {
+		t.Skip("HOLDFAST_RACE_SUBSET would skip every sample")
+	}
 	levels, _ := filepath.Glob("testdata/*/*.tar.gz")
 	releases, _ := filepath.Glob("testdata/releases/0.[456].0/data.tar.gz")
 	kinds := map[string]bool{}
