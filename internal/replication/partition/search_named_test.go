@@ -41,6 +41,8 @@ func TestSearch_NamedSequences(t *testing.T) {
 
 		"a restored replica is only at a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
 
+		"a restored leader continues the store, so a late follower is replaced": "send:n send:q+ restart:C restore:A evict:2 kill:B",
+
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
 		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
 		"a truncation empties the log":                   "send:p+ send:q trim:1 elect:B+ drop blackout:A",

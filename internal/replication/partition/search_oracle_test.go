@@ -463,10 +463,7 @@ func (x *execution) heal() {
 		if m.Err() == nil {
 			continue
 		}
-		own := x.historyOf(m)
-		rest := own[len(shared(own, x.committed)):]
-		isPrefix := len(rest) == 0 || rest[0].isPart && len(rest[0].records) > 0 && find(x.committed, rest[0].records[0].name) != nil
-		if !isDiverged(m.Err()) || len(x.missing) == 0 || isPrefix && !x.isUncomparable(m) {
+		if !x.mayBeOffline(m) {
 			x.found(offline, "%s is offline: %v", m.name, m.Err())
 		}
 		x.wipe(m) // The operator moves the directory away, as the manual says.
@@ -481,9 +478,20 @@ func (x *execution) heal() {
 	}
 }
 
-func (x *execution) isUncomparable(m *member) bool {
-	diverged, _ := errors.AsType[*follower.DivergedError](m.Err())
-	return diverged.IsUncompared
+// mayBeOffline holds only after a restored leader has lacked committed records. The replica must have other records than its
+// leader, or records that the leader cannot compare.
+func (x *execution) mayBeOffline(m *member) bool {
+	diverged, ok := errors.AsType[*follower.DivergedError](m.Err())
+	if !ok {
+		return false
+	}
+	if diverged.IsUncompared {
+		return len(x.missing) > 0 || x.hasRestoredLeaderWithoutEpochs
+	}
+	own := x.historyOf(m)
+	rest := own[len(shared(own, x.committed)):]
+	isPrefix := len(rest) == 0 || rest[0].isPart && len(rest[0].records) > 0 && find(x.committed, rest[0].records[0].name) != nil
+	return len(x.missing) > 0 && !isPrefix
 }
 
 // checkFullDisksDrain demands that full disks keep no transaction open, so that a trim can free them.
