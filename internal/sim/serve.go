@@ -205,7 +205,7 @@ func (f *serving) readOne(at *session.Partition, p *partition.Partition) partiti
 		return p.ReadForFollower(q)
 	}
 	if f.q.TakesPushes && at.IsSettled() && f.refused[w.Key.ID] == kafka.ErrNone {
-		q.Push = partition.PushOffer{To: f.n.pusherOf(f.from), Compacted: f.q.TakesCompactedPushes,
+		q.Push = partition.PushOffer{To: f.n.pusherOf(f.from),
 			ReapableOnAll: at.LastAnswer().Everywhere, CleanTarget: at.LastAnswer().Wanted}
 	}
 	x := p.ReadForFollower(q)

@@ -186,7 +186,7 @@ func (f *Facts) mustRecopy(own compaction.FollowerLog, r *Response) bool {
 		return true
 	}
 	// It reaches the leader's Reaped, but its own start, Cleaned and Reaped are all lower. This counts only at the first
-	// response, because a leader of release 0.1.0 removes tombstones during a copy, which would then never end.
+	// response, because a leader that has stopped waiting removes tombstones during a copy, which would then never end.
 	return !f.HasMatched && !f.IsElectable && own.ServesDeleted(r.Told)
 }
 

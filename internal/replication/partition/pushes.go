@@ -43,8 +43,6 @@ type Piece struct {
 // PushOffer says how a follower that fetches could get pushes instead.
 type PushOffer struct {
 	To Pusher // To is nil if the follower takes no pushes.
-	// Compacted is true if the follower also takes pushes of compacted topics, which release 0.4.0 does not.
-	Compacted bool
 	// ReapableOnAll and CleanTarget are the values of compaction.PeerState in the follower's last fetch response.
 	ReapableOnAll, CleanTarget kafka.Offset
 }

@@ -30,10 +30,10 @@ func (x Pushes) agreesOnCompactionLocked(r FollowerRead) bool {
 		return false
 	case !compact:
 		return compactedTo == 0
-	case !r.Push.Compacted || r.From < compactedTo || p.mu.reaping == nil:
+	case r.From < compactedTo || p.mu.reaping == nil:
 		return false
 	}
-	// Tombstones do not wait for a follower that reports progress but no expiry, so the expiry must be known first.
+	// Tombstones wait for the follower's first report of their expiry, which the reports of pushes do not carry.
 	_, known := p.reportedExpiryLocked(r.Replica)
 	return known
 }

@@ -53,13 +53,13 @@ type expiryReport struct {
 	expiredBelow kafka.Offset
 }
 
-// followerExpiryLocked returns the offset below which a follower allows tombstones to be removed. `counts` is false
-// for a follower that reports its progress but no such offset, as brokers of release 0.1.0 do.
+// followerExpiryLocked returns the offset below which a follower allows tombstones to be removed. Until its first report,
+// that is 0. `counts` is false if the topic is not compacted and the follower has reported nothing.
 func (p *Partition) followerExpiryLocked(x isr.ReplicaState) (expired kafka.Offset, counts bool) {
-	if x.DurableEnd == kafka.NoOffset {
-		return 0, p.config.Load().Compact
+	if reported, known := p.reportedExpiryLocked(x.ID); known && x.DurableEnd != kafka.NoOffset {
+		return reported, true
 	}
-	return p.reportedExpiryLocked(x.ID)
+	return 0, p.config.Load().Compact
 }
 
 // reportedExpiryLocked returns the offset below which a follower has reported, in this leader epoch, that its

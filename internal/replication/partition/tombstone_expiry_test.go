@@ -88,11 +88,11 @@ func TestRipe_TheLeaderCountsToo(t *testing.T) {
 	}
 }
 
-func TestRipe_AnOlderReleaseHoldsNothingUp(t *testing.T) {
-	c := withTombstone(t, "AB", 2) // B has reported only its durable end offset
+func TestRipe_AFollowerThatHasOnlyReportedItsProgressIsWaitedFor(t *testing.T) {
+	c := withTombstone(t, "AB", 2)
 	c.leader.compactAt(100)
-	if !c.mayGo(5000) {
-		t.Error("the tombstone waits for a word that never comes")
+	if c.mayGo(5000) {
+		t.Error("the tombstone may go before B has said whether it still has the value")
 	}
 }
 

@@ -32,10 +32,7 @@ func TestPush_OfACompactedTopicWaitsUntilNothingElseIsToBeSaid(t *testing.T) {
 		t.Fatal("the leader pushes, although it does not know which tombstones the follower needs")
 	}
 	x.reportExpiry()
-	if x.offer.Compacted = false; x.writeAndFetch() {
-		t.Fatal("the leader pushes to a follower of an older release")
-	}
-	x.offer.Compacted, x.offer.CleanTarget = true, 1
+	x.offer.CleanTarget = 1
 	if x.readParked().Pushed {
 		t.Fatal("the leader pushes, although the follower has outdated limits for compaction")
 	}

@@ -60,7 +60,7 @@ func newPair(t *testing.T) *pair {
 	x.leader.Subscribe(x)
 	x.sender = NewSender(follows, x)
 	x.sender.Opened()
-	x.offer = partition.PushOffer{To: x.sender, Compacted: true}
+	x.offer = partition.PushOffer{To: x.sender}
 	x.receiver = NewReceiver(Follower{Epoch: func() kafka.BrokerEpoch { return incarnation },
 		Find: func(kafka.TopicIDPartition) *partition.Partition { return x.follower.Partition }}, leads, func() {})
 	x.elect(leads, follows)

@@ -166,8 +166,7 @@ func (f *fetching) read(b *building, part *partition.Partition, w session.Want, 
 			Again: again, TakesEpochs: f.q.TakesEpochs}
 		if s != nil && s.IsSettled() && out.progress == kafka.ErrNone {
 			last := s.LastAnswer()
-			fetch.Push = partition.PushOffer{To: f.pusher, Compacted: f.q.TakesCompactedPushes, ReapableOnAll: last.Everywhere,
-				CleanTarget: last.Wanted}
+			fetch.Push = partition.PushOffer{To: f.pusher, ReapableOnAll: last.Everywhere, CleanTarget: last.Wanted}
 		}
 		out.FollowerResult = part.ReadForFollower(fetch)
 	case f.mends():
