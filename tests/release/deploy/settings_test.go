@@ -44,7 +44,7 @@ func TestChart_CheckOfTheSettings(t *testing.T) {
 			t.Errorf("the job needs the Secret %s", name)
 		}
 	}
-	for _, values := range []string{"checkSettings=onUpgrade", "checkSettings=never", "checkSettings=always,image.tag=0.3.0"} {
+	for _, values := range []string{"checkSettings=onUpgrade", "checkSettings=never"} {
 		if jobs := install(t, values).jobs; len(jobs) > 0 {
 			t.Errorf("%s: an installation has the job %s", values, jobs[0].Name)
 		}

@@ -4,9 +4,7 @@ job, Kubernetes would give the new settings to every pod that is replaced, even 
 */}}
 {{- $p := include "holdfast.plan" . | fromYaml }}
 {{- $when := .Values.checkSettings | default "onUpgrade" }}
-{{- /* Images up to version 0.3 lack the flag --startup. */}}
-{{- $canCheck := not (regexMatch "^v?0\\.[0-3]\\." (.Values.image.tag | default "" | toString)) }}
-{{- if and $canCheck (or (eq $when "always") (and (eq $when "onUpgrade") .Release.IsUpgrade)) }}
+{{- if or (eq $when "always") (and (eq $when "onUpgrade") .Release.IsUpgrade) }}
 {{- $name := printf "%s-check" (include "holdfast.name" .) }}
 {{- $at := include "holdfast.addresses" . | fromYaml }}
 {{- /* The Secrets that the chart or cert-manager creates may not exist yet, so the job gets dummy values in their place. */}}
