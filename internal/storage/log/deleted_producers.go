@@ -9,9 +9,12 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Recovery drops a segment as soon as the next one begins at or below the log start, and would then forget its producers. So the
-// window at a segment's base is made durable before the log start reaches that segment, and before a segment begins at the
-// log start. A full disk is no error in either case, because it must not prevent a deletion.
+// This file keeps the producer state of deleted batches, so that their retries are still recognised after a crash.
+//
+// Recovery rebuilds that state from a window, which is the stored state at one offset, and from the batches after it. It does not
+// read a segment if the next one begins at or below the log start. The window at the base of that next segment must therefore be
+// durable first. There are two ways to get there: the log start reaches a segment, or a new segment begins at the log start.
+// On a full disk the window stays unsynced, because a deletion must still work.
 
 // syncWindowFor is called before the log start is raised to `start`. The caller has the turn.
 func (l *Log) syncWindowFor(start kafka.Offset) error {
