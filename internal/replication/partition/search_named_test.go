@@ -44,6 +44,7 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"a restored leader continues the store, so a late follower is replaced": "send:n send:q+ restart:C restore:A evict:2 kill:B",
 
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
+		"a kill follows a trim past a segment":           "send:p+ roll send:q+ trim:1+ kill:A",
 		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
 		"a truncation empties the log":                   "send:p+ send:q trim:1 elect:B+ drop blackout:A",
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
