@@ -35,6 +35,6 @@ func (n *Node) accessStatus() report.AccessStatus {
 			Operation: u.Operation.String(), Resource: u.Resource.String(), Name: u.Name})
 	}
 	users, isCut := n.api.UsersWithIncompleteGroups(n.server.UsersWithIncompleteGroups())
-	s.IncompleteGroups = &report.IncompleteGroups{Users: users, IsCut: isCut}
+	s.IncompleteGroups = report.IncompleteGroups{Users: users, IsCut: isCut}
 	return s
 }

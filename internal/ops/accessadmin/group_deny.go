@@ -33,11 +33,8 @@ type incompleteGroups struct {
 
 func joinIncompleteGroups(all []report.AccessStatus) (joined incompleteGroups) {
 	for _, s := range all {
-		if s.IncompleteGroups == nil {
-			joined.unknown = fmt.Sprintf("broker %d runs an older version", s.Broker)
-			continue
-		}
-		if joined.users = append(joined.users, s.IncompleteGroups.Users...); s.IncompleteGroups.IsCut {
+		joined.users = append(joined.users, s.IncompleteGroups.Users...)
+		if s.IncompleteGroups.IsCut {
 			joined.unknown = fmt.Sprintf("broker %d has more such users than it can list", s.Broker)
 		}
 	}

@@ -20,7 +20,7 @@ func TestGroupDeny_NamesTheUsersWhoLoseAccess(t *testing.T) {
 	}
 	topic := func(name string) ACLNames { return ACLNames{Topics: []string{name}} }
 	existing := rules("7f", ACLSpec{Names: topic("pay-*"), Allow: []string{"write"}})
-	users := &report.IncompleteGroups{Users: []access.TokenUser{{Principal: "User:7f", DisplayName: "billing", Host: "10.0.0.1"},
+	users := report.IncompleteGroups{Users: []access.TokenUser{{Principal: "User:7f", DisplayName: "billing", Host: "10.0.0.1"},
 		{Principal: "User:unrelated", Host: "10.0.0.1"}}}
 	r, all := AccessReport{incomplete: joinIncompleteGroups([]report.AccessStatus{{IncompleteGroups: users}})}, []string{"all"}
 	for want, denies := range map[string][]ACLSpec{
@@ -39,8 +39,7 @@ func TestGroupDeny_NamesTheUsersWhoLoseAccess(t *testing.T) {
 
 func TestGroupDeny_SaysWhatIsUnknown(t *testing.T) {
 	for want, r := range map[string]AccessReport{
-		"older":    {incomplete: joinIncompleteGroups([]report.AccessStatus{{}})},
-		"more":     {incomplete: joinIncompleteGroups([]report.AccessStatus{{IncompleteGroups: &report.IncompleteGroups{IsCut: true}}})},
+		"more":     {incomplete: joinIncompleteGroups([]report.AccessStatus{{IncompleteGroups: report.IncompleteGroups{IsCut: true}}})},
 		"broker 2": {Unasked: map[int32]string{2: "timeout"}},
 	} {
 		if got := r.groupDenyText(nil, nil); !strings.Contains(got, want) || strings.Contains(got, "none would") {

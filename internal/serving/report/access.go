@@ -17,9 +17,9 @@ type AccessStatus struct {
 	Logins   []string        `json:"logins"`         // The SASL listeners, each as NAME://HOST:PORT.
 	Refusals []AccessRefusal `json:"refusals"`
 	// GroupUses lists accesses that clients had through ACLs for groups. GroupUsesLost counts those that did not fit.
-	GroupUses        []GroupUse        `json:"group_uses,omitempty"`
-	GroupUsesLost    int64             `json:"group_uses_lost,omitempty"`
-	IncompleteGroups *IncompleteGroups `json:"incomplete_groups,omitempty"`
+	GroupUses        []GroupUse       `json:"group_uses,omitempty"`
+	GroupUsesLost    int64            `json:"group_uses_lost,omitempty"`
+	IncompleteGroups IncompleteGroups `json:"incomplete_groups"`
 }
 
 // IncompleteGroups lists the users whose token has no complete list of groups, and who are connected to the broker or
