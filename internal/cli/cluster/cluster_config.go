@@ -157,7 +157,7 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 			if err != nil {
 				return failure.Usagef("expected KEY=VALUE, such as max.connections=500, or --delete KEY")
 			}
-			a.declareSecretUse(cmd, changes)
+			declareSecretUse(cmd, changes)
 			ask := a.Ask
 			if a.Streams.InTTY { // a person may take longer than a broker
 				ask = a.AskAfter
@@ -176,17 +176,15 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 }
 
 // declareSecretUse lets `cluster config set` use the broker secret to change a security setting, or if it only deletes
-// connection limits. The secret permits no other change.
-func (a *app) declareSecretUse(cmd *cobra.Command, changes []kadm.AlterConfig) {
-	onlyRemovesLimits := true
+// connection limits, which can lock out every client. The secret permits no other change.
+func declareSecretUse(cmd *cobra.Command, changes []kadm.AlterConfig) {
+	changesSecurity, onlyRemovesLimits := false, true
 	for _, c := range changes {
-		if strings.HasPrefix(c.Name, "security.") {
-			connect.SecretFirst.For(cmd)
-		}
+		changesSecurity = changesSecurity || strings.HasPrefix(c.Name, "security.")
 		onlyRemovesLimits = onlyRemovesLimits && c.Op == kadm.DeleteConfig && strings.HasPrefix(c.Name, "max.connections")
 	}
-	if onlyRemovesLimits {
-		a.RemovedLimits = changes
+	if changesSecurity || onlyRemovesLimits {
+		connect.SecretFirst.For(cmd)
 	}
 }
 

@@ -3,8 +3,6 @@ package connect
 import (
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
@@ -26,9 +24,6 @@ type App struct {
 	// was not needed.
 	operatorErr   error
 	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
-	// RemovedLimits is set by a command that does nothing but delete connection limits. Such a limit can lock out every
-	// client, so the command tries the broker secret first.
-	RemovedLimits []kadm.AlterConfig
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	NoAnswerTimer clock.Timer
 }

@@ -28,31 +28,11 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// connectToRemove connects with the broker secret in order to delete connection limits. It returns nil if that
-// fails, or if the broker is an older version that does not let such a connection delete them.
-func (a *App) connectToRemove(ctx context.Context, c ops.ClientConfig, limits []kadm.AlterConfig) *kadm.Client {
-	adm, err := a.ConnectAsOperator(ctx, c)
-	if err != nil {
-		return nil
-	}
-	if answers, err := adm.ValidateAlterBrokerConfigs(ctx, limits); err == nil && len(answers) > 0 &&
-		errors.Is(answers[0].Err, kerr.ClusterAuthorizationFailed) {
-		adm.Close()
-		return nil
-	}
-	return adm
-}
-
 // connectFor connects to the cluster for cmd, and uses the broker secret as the command has declared.
 func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientConfig) (*kadm.Client, error) {
 	// If a broker has rejected the secret, keep that error: each further attempt would count as a failed login.
 	if _, refused := errors.AsType[*ops.BrokerError](a.operatorErr); !refused {
 		a.operatorErr = nil // Clear the error of an earlier attempt, when the broker may still have been starting.
-	}
-	if len(a.RemovedLimits) > 0 && !c.Security.UsesSASL() {
-		if adm := a.connectToRemove(ctx, c, a.RemovedLimits); adm != nil {
-			return adm, nil
-		}
 	}
 	use := SecretUseOf(cmd)
 	if use == SecretFirst && !c.Security.UsesSASL() {
