@@ -74,7 +74,6 @@ func addFigures(q *admin.ShareTopicMetrics, f *wire.QueueFigures, now time.Time)
 	q.Redeliveries += f.Redeliveries
 	q.WaitingAtMost = q.WaitingAtMost || f.Waiting > 0 && !f.IsWaitingExact
 	q.ExpiredAtMost = q.ExpiredAtMost || f.Expired > 0 && !f.IsExpiredExact
-	q.LacksAttempts = q.LacksAttempts || !f.HasAttempts
 	q.LacksAge = q.LacksAge || f.Oldest < 0 && f.Lag() > 0
 	if f.Oldest >= 0 {
 		q.Oldest = max(q.Oldest, now.Sub(time.UnixMilli(f.Oldest)))

@@ -25,7 +25,7 @@ func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 	}
 	all := sumShareMetrics(measured, time.UnixMilli(9000))
 	want := []admin.ShareTopicMetrics{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, Dropped: 2, Oldest: 5 * time.Second,
-		LacksAttempts: true, LacksAge: true, WaitingAtMost: true},
+		LacksAge: true, WaitingAtMost: true},
 		{Group: "b", Topic: "jobs", Unknown: 1}}
 	if !slices.Equal(all.List[:2], want) || len(all.List) != maxShareSeries || all.Hidden != 2 {
 		t.Errorf("%+v of %d, %d hidden", all.List[:2], len(all.List), all.Hidden)

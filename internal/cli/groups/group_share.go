@@ -49,7 +49,6 @@ func shareSummaryText(g lag.Group) string {
 	var b strings.Builder
 	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
 	figure := func(least int64) string { return sumText(least, g.Queue.IsKnown()) }
-	attempts := func(least int64) string { return sumText(least, g.Queue.HasAttempts()) }
 	bound := func(n int64, isAtMost bool, why string) string {
 		switch {
 		case !isAtMost:
@@ -67,7 +66,7 @@ func shareSummaryText(g lag.Group) string {
 	line("Lag", lagText(g))
 	line("Waiting", bound(g.LeastQueue.Waiting, g.LeastQueue.WaitingAtMost, "some offsets may have no job"))
 	if g.LeastQueue.Paused > 0 {
-		line("  Paused", attempts(g.LeastQueue.Paused)+", until their next attempts")
+		line("  Paused", figure(g.LeastQueue.Paused)+", until their next attempts")
 	}
 	line("In flight", figure(g.LeastQueue.InFlight))
 	if g.LeastQueue.Archiving > 0 {
@@ -84,8 +83,8 @@ func shareSummaryText(g lag.Group) string {
 	}
 	line("Given up", figure(g.LeastQueue.GivenUp))
 	line("Expired", bound(g.LeastQueue.Expired, g.LeastQueue.ExpiredAtMost, "some of the deleted offsets, or all, may have had no job"))
-	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
-	line("Expired locks", attempts(g.LeastQueue.ExpiredLocks))
+	line("Redeliveries", figure(g.LeastQueue.Redeliveries))
+	line("Expired locks", figure(g.LeastQueue.ExpiredLocks))
 	if g.LeastQueue.LocksExpire() {
 		line("  What to do", g.LocksFix())
 	}

@@ -119,8 +119,8 @@ func (r *groupCollector) missingDLQTopics(ctx context.Context, groups []lag.Grou
 
 // shareProblemsOf returns the problems of one share group in one topic.
 func shareProblemsOf(g *lag.Group, settings sharesettings.Settings) risk.ShareGroup {
-	// A cluster that does not report delivery attempts does not support redelivery pauses either.
-	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksBackoff && g.Queue.HasAttempts(),
+	// Apache Kafka reports no counts, and does not support redelivery pauses either.
+	q := risk.ShareGroup{Group: g.Group, LockMs: settings.LockMs, LacksBackoff: settings.LacksBackoff && g.Queue.IsKnown(),
 		ForbidsRenewal: settings.ForbidsRenewal}
 	if settings.Err == nil && settings.DeadLetterTopic == "" {
 		q.Dropped = g.LeastQueue.GivenUp

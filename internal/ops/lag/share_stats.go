@@ -11,7 +11,7 @@ import (
 
 // ShareStats holds the record counts of a share group or of one share-partition. Waiting, InFlight and Archiving
 // add up to the lag. Accepted, DeadLetters, GivenUp and Expired are totals since the group began. Either all counts
-// are Unknown, or only those in Attempts, or none.
+// are Unknown, or none.
 type ShareStats struct {
 	Waiting     int64 `json:"waiting"`
 	InFlight    int64 `json:"in_flight"`
@@ -33,18 +33,13 @@ type Bounds struct {
 	ExpiredAtMost bool `json:"expired_at_most,omitempty"`
 }
 
-// Attempts holds the retry statistics of a share group. They are Unknown if the leader does not report them.
+// Attempts holds the retry statistics of a share group.
 type Attempts struct {
 	Paused int64 `json:"paused"` // Paused is how many of the waiting records are in a retry backoff.
 	// ExpiredLocks counts the deliveries that were not acknowledged before the lock expired.
 	ExpiredLocks int64 `json:"expired_locks"`
 	Redeliveries int64 `json:"redeliveries"` // Redeliveries counts the deliveries that followed a failed one.
 }
-
-var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
-
-// HasAttempts reports whether the retry statistics are known. It returns false for a nil receiver.
-func (q *ShareStats) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
 // LocksFix returns advice for an operator whose share group has expiring acquisition locks.
 func (g Group) LocksFix() string {
@@ -64,7 +59,7 @@ func (g Group) AtLimit() (list []TopicPartition) {
 	}
 	for _, p := range g.Offsets {
 		if q := p.Queue; q.IsKnown() {
-			if paused := max(0, q.Paused); q.InFlight+q.Archiving+paused >= g.Settings.LocksMax && q.Waiting > paused {
+			if q.InFlight+q.Archiving+q.Paused >= g.Settings.LocksMax && q.Waiting > q.Paused {
 				list = append(list, p.TopicPartition)
 			}
 		}
@@ -83,7 +78,7 @@ func (q *ShareStats) LocksExpire() bool {
 }
 
 func unknownShareStats() *ShareStats {
-	return &ShareStats{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts, Bounds{}}
+	return &ShareStats{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Attempts{Unknown, Unknown, Unknown}, Bounds{}}
 }
 
 // IsKnown reports whether the counts are known. It returns false for a nil receiver.
@@ -100,11 +95,9 @@ func (q *ShareStats) Add(other *ShareStats) {
 	q.Expired += other.Expired
 	q.WaitingAtMost = q.WaitingAtMost || other.WaitingAtMost
 	q.ExpiredAtMost = q.ExpiredAtMost || other.ExpiredAtMost
-	if other.HasAttempts() {
-		q.Paused += other.Paused
-		q.ExpiredLocks += other.ExpiredLocks
-		q.Redeliveries += other.Redeliveries
-	}
+	q.Paused += other.Paused
+	q.ExpiredLocks += other.ExpiredLocks
+	q.Redeliveries += other.Redeliveries
 }
 
 // IsLagAtMost reports whether the lag of a share group is only an upper bound.
@@ -132,9 +125,6 @@ func (g *Group) sumShareStats() {
 		}
 	}
 	g.Queue = new(g.LeastQueue)
-	if g.has(func(p PartitionLag) bool { return p.Queue != nil && !p.Queue.HasAttempts() }) {
-		g.Queue.Attempts = unknownAttempts
-	}
 	if g.has(PartitionLag.isUncounted) {
 		g.Queue, g.Unread = unknownShareStats(), cmp.Or(g.Unread, Unknown)
 	}

@@ -213,11 +213,9 @@ func (p *PartitionLag) applyShareStats(group string, reported wire.DescribeShare
 		p.Committed, p.Lag = f.Start, f.Lag()
 		p.End = max(p.End, f.End)
 		p.Queue = &ShareStats{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
-			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired, Attempts: unknownAttempts}
+			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired}
 		p.Queue.Bounds = Bounds{WaitingAtMost: f.Waiting > 0 && !f.IsWaitingExact, ExpiredAtMost: f.Expired > 0 && !f.IsExpiredExact}
-		if f.HasAttempts {
-			p.Queue.Attempts = Attempts{Paused: f.Paused, ExpiredLocks: f.ExpiredLocks, Redeliveries: f.Redeliveries}
-		}
+		p.Queue.Attempts = Attempts{Paused: f.Paused, ExpiredLocks: f.ExpiredLocks, Redeliveries: f.Redeliveries}
 		if f.Oldest >= 0 {
 			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
 		}

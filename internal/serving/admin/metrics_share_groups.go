@@ -26,9 +26,8 @@ type ShareTopicMetrics struct {
 	Accepted, DeadLetters, Dropped, Expired int64
 	Oldest                                  time.Duration
 	Paused, ExpiredLocks, Redeliveries      int64
-	// LacksAttempts is true if some leader does not track Paused, ExpiredLocks and Redeliveries. LacksAge is true
-	// if some leader has not found the timestamp of its oldest unfinished record.
-	LacksAttempts, LacksAge bool
+	// LacksAge is true if some leader has not found the timestamp of its oldest unfinished record.
+	LacksAge bool
 	// These fields are true if Waiting or Expired is only an upper bound, because it may include offsets without a
 	// record, such as transaction markers.
 	WaitingAtMost, ExpiredAtMost bool
@@ -82,9 +81,6 @@ func (e emitter) shareTopic(q *ShareTopicMetrics) {
 	e.counter("holdfast_queue_expired_total", "Records that were deleted before they were finished."+stored, float64(q.Expired), l...)
 	e.upperBound(q, "waiting", q.WaitingAtMost)
 	e.upperBound(q, "expired", q.ExpiredAtMost)
-	if q.LacksAttempts {
-		return
-	}
 	e.gauge("holdfast_queue_paused_records", "Waiting records that pause before their next attempt.", float64(q.Paused), l...)
 	e.counter("holdfast_queue_expired_locks_total", "Records whose lock ended before their worker answered."+stored,
 		float64(q.ExpiredLocks), l...)
