@@ -48,7 +48,7 @@ func (s *survey) awaitMetadata(ctx context.Context, now clock.Clock, brokers []i
 	behind := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return !slices.Contains(brokers, d.Broker) })
 	said := maps.Clone(s.Statuses)
 	for began := now.Now(); ; {
-		behind = slices.DeleteFunc(behind, func(d Door) bool { return appliedBy(said[d.Broker]) >= newest })
+		behind = slices.DeleteFunc(behind, func(d Door) bool { return said[d.Broker].Quorum.Applied >= newest })
 		if len(behind) == 0 || now.Since(began) > catchUpTimeout || !clock.Wait(ctx, now, catchUpEvery, nil) {
 			break
 		}
@@ -59,17 +59,12 @@ func (s *survey) awaitMetadata(ctx context.Context, now clock.Clock, brokers []i
 	}
 }
 
-// appliedBy returns the metadata offset up to which a broker has applied changes.
-func appliedBy(s report.BrokerStatus) kafka.Offset {
-	return s.Quorum.Applied
-}
-
 // addUnappliedDemotion adds a "demoted" health check for each broker whose disk is so slow that the broker has not
 // yet stored the metadata record of its own demotion.
 func (s *survey) addUnappliedDemotion() {
 	var newest report.BrokerStatus
 	for _, status := range s.Statuses {
-		if appliedBy(status) > appliedBy(newest) {
+		if status.Quorum.Applied > newest.Quorum.Applied {
 			newest = status
 		}
 	}

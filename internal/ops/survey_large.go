@@ -77,7 +77,7 @@ const newestTriesMax = 3
 func (s *survey) readUnsettled(ctx context.Context) (unsettled report.Unsettled, err error) {
 	endpoints := slices.DeleteFunc(slices.Clone(s.endpoints), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
 	slices.SortStableFunc(endpoints, func(x, y Door) int {
-		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
+		return cmp.Compare(s.Statuses[y.Broker].Quorum.Applied, s.Statuses[x.Broker].Quorum.Applied)
 	})
 	route := report.UnsettledRoute.With(report.UnsettledQuery(healthcheck.AbsentOf(s.Brokers)))
 	err = errors.New("none answers")
