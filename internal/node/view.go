@@ -154,10 +154,16 @@ func (n *Node) partition(p *partition.Partition, state meta.Partition) admin.Par
 	for _, g := range p.Log().GivenUp() {
 		givenUp = append(givenUp, report.GivenUp{From: g.From, To: g.To, At: g.At, Reason: g.Reason})
 	}
+	// The metadata has a new leader epoch before the replica does. A leader reports no epoch that it has not begun, because a
+	// failback takes the epoch as proof that the leader has closed or reopened the topic.
+	epoch := state.LeaderEpoch
+	if d.Leading {
+		epoch = min(epoch, d.Epoch)
+	}
 	compacted := p.Log().CompactionState()
 	return admin.Partition{
 		Topic: p.Topic(), Index: p.ID().Partition,
-		Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Leading: d.Leading,
+		Leader: state.Leader, LeaderEpoch: epoch, Leading: d.Leading,
 		Replicas: len(state.Replicas), InSync: len(state.ISR), Assigned: state.Replicas, ISR: state.ISR, Followers: n.followers(d.Replicas),
 		Waiting: d.Waiting, Fetches: d.Fetches, Fault: fault, Suspended: d.Suspended, RefusesFor: d.RefusesFor, MinISR: state.MinISR,
 		Electable: state.ELR, Refused: d.Refused, Arriving: healthcheck.Arriving(state.Adding, state.Removing),
