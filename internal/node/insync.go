@@ -8,11 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 )
 
 const (
@@ -71,10 +73,10 @@ type unsynced struct {
 	progress      string         // the bytes left to copy and the estimated time; empty: not known
 	// diverged names the replicas that are offline because they have diverged. The fields above leave them out, except
 	// for `all`. They also delay readiness, so that a rolling restart does not stop a second replica.
-	diverged []string
+	diverged brokerfacts.DivergedReplicas
 }
 
-func (u unsynced) isEmpty() bool { return u.replicas == 0 && len(u.diverged) == 0 }
+func (u unsynced) isEmpty() bool { return u.replicas == 0 && u.diverged.Count == 0 }
 
 // notInSync counts the replicas here that are to come into the ISR; led: only those that
 // another broker leads. One that does not open or lacks records is none of them, whatever the
@@ -82,6 +84,7 @@ func (u unsynced) isEmpty() bool { return u.replicas == 0 && len(u.diverged) == 
 // were, and nobody brings back an only copy. Under the leaders in near, a replica counts as in sync.
 func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u unsynced) {
 	self, failed, unexplained, damaged := n.dir.Identity().NodeID, n.broker.Failed(), n.unexplained(), n.broker.Damaged()
+	var diverged []*partition.Partition
 	for t, p := range image.Hosted(self) {
 		if t.Deleted != nil {
 			continue
@@ -99,16 +102,18 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 			led && (p.Leader == kafka.NoBroker || p.Leader == self) {
 			continue
 		}
-		name := kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
-		if replica, _ := n.broker.ByID(t.ID, p.Index); replica != nil && divergence(replica) != nil {
-			u.diverged = append(u.diverged, name.String())
+		replica, _ := n.broker.ByID(t.ID, p.Index)
+		if replica != nil && divergence(replica) != nil {
+			diverged = append(diverged, replica)
 			continue
 		}
 		if u.replicas == 0 {
+			name := kafka.TopicPartition{Topic: t.Name, Partition: p.Index}
 			u.first, u.leader, u.closed = name.String(), p.Leader, closed
 		}
 		u.replicas++
 	}
+	u.diverged = divergedReplicas(diverged)
 	return u
 }
 
@@ -138,9 +143,9 @@ func (u unsynced) check(wait, left time.Duration) *finding.Finding {
 	if u.replicas > 0 {
 		texts = append(texts, u.describeBehind())
 	}
-	if len(u.diverged) > 0 {
+	if u.diverged.Count > 0 {
 		texts = append(texts, fmt.Sprintf("%d of %d replicas here have diverged, and do not catch up by themselves: %s. Take the "+
-			"steps in the `diverged` line", len(u.diverged), u.all, healthcheck.ListNames(u.diverged)))
+			"steps in the `diverged` line", u.diverged.Count, u.all, healthcheck.ListDiverged(u.diverged)))
 	}
 	text := strings.Join(texts, "; ")
 	if left > 0 {

@@ -3,6 +3,7 @@ package healthcheck
 import (
 	"slices"
 
+	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/protocol/kafka"
 )
@@ -17,6 +18,9 @@ func (c *Cluster) DivergedReplicas(p Partition) (ids []kafka.BrokerID) {
 	}
 	return ids
 }
+
+// ListDiverged is ListNames for the diverged replicas of one broker.
+func ListDiverged(d brokerfacts.DivergedReplicas) string { return listNamesOf(d.Listed, d.Count) }
 
 // mayHaveDiverged reports whether the broker's replica of `tp`, which the caller knows to be out of sync, must be taken
 // to have diverged, so that no advice may say to wait for it. If the broker reports diverged replicas without listing
