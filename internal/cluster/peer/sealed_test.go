@@ -2,6 +2,7 @@ package peer_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -124,7 +125,7 @@ func TestPeers_ARelayTalksNobodyIntoPlainWords(t *testing.T) {
 	for trusted, want := range map[[2]bool]error{
 		{false, false}: kafka.ErrSaslAuthenticationFailed, // The proofs cover the wishes.
 		{false, true}:  kafka.ErrUnsupportedVersion,       // Broker 2 agrees to no TLS.
-		{true, false}:  nil,                               // Any error: broker 2 waits for TLS, and gets a plain proof.
+		{true, false}:  context.DeadlineExceeded,          // Broker 2 expects TLS and gets a plain proof, so the command times out.
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			a, b, r := between(t, trusted)
@@ -141,8 +142,8 @@ func TestPeers_ARelayTalksNobodyIntoPlainWords(t *testing.T) {
 				}
 				return sent
 			})
-			if _, err := a.submit(2, "x", time.Second); err == nil || want != nil && !errors.Is(err, want) {
-				t.Errorf("trusted %v: %v", trusted, err)
+			if _, err := a.submit(2, "x", time.Second); !errors.Is(err, want) {
+				t.Errorf("trusted %v: the command fails with %v, want %v", trusted, err, want)
 			}
 			if changed == 0 || b.submits > 0 {
 				t.Errorf("trusted %v: the relay has changed %d wishes, and %d commands came", trusted, changed, b.submits)
