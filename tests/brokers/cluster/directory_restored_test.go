@@ -103,6 +103,34 @@ func TestRestored_TheGoodCopySetsItsTailAside(t *testing.T) {
 	}
 }
 
+// The follower sets its tail aside while the other voters' disks hang, so the controller cannot store the ledger entry.
+func TestRestored_HealthNamesATailUntilTheLedgerHasIt(t *testing.T) {
+	for age, isProblem := range map[time.Duration]bool{0: false, 125 * time.Second: true} {
+		brokertest.Bubble(t, func(t *testing.T) {
+			returnAndHang := func(f *brokertest.Cluster) {
+				good := f.Brokers[2]
+				f.StartAll()
+				for began := time.Now(); len(good.Tails()) == 0 && time.Since(began) < time.Minute; {
+					<-time.After(time.Millisecond)
+				}
+				for _, b := range f.Brokers[:2] {
+					b.HangDisk(3 * time.Second)
+				}
+				<-time.After(2 * time.Second)
+				if c := good.Check("set aside here"); !strings.Contains(c.Reason, "orders-0 offsets 10 to 10") || c.Damage != isProblem {
+					t.Errorf("age %v: health says %+v, want offset 10 named, as a problem: %t", age, c, isProblem)
+				}
+			}
+			f, good := outage{brokers: 3, age: age, whileAway: returnAndHang}.play(t)
+			defer f.StopAll()
+			_, ledger := good.Get("/v1/losses")
+			if c := good.Check("set aside here"); c.Reason != "" || !strings.Contains(ledger, "orders-0 offsets 10 to 10") {
+				t.Errorf("age %v: health says %+v and the ledger is %s, want the tail only in the ledger", age, c, ledger)
+			}
+		})
+	}
+}
+
 // Snapshots taken just before the write look like a power cut in which only one broker had fsynced the record. Only
 // the record's append time, and not its timestamp, may decide whether it is reported as lost.
 func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
