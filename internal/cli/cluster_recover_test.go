@@ -4,6 +4,7 @@ package cli_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -33,6 +34,17 @@ func TestClusterRecover_BesideTheCluster(t *testing.T) {
 	run("--as-copy", "--dry-run").want(t, 0, "Nothing has been changed yet")
 	run("--as-copy").want(t, 0, "Recovering cluster", "the copy has what was acknowledged until",
 		"It is a copy of cluster "+n.Identity().ClusterID.String(), "deletion is paused")
+}
+
+func TestClusterRecover_SaysThatOldMetadataNeedsAMigration(t *testing.T) {
+	dir := t.TempDir()
+	unpack := exec.CommandContext(t.Context(), "tar", "-xzf", "../../tests/brokers/testdata/level24/level24.tar.gz", "-C", dir)
+	if out, err := unpack.CombinedOutput(); err != nil {
+		t.Fatalf("unpack the sample: %v: %s", err, out)
+	}
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		hf(t, "", "cluster", "recover", dir, "--as-copy", "--remake-lost", flag).want(t, 0, "feature level 24", "metadata.migrate=true")
+	}
 }
 
 func TestClusterRecover_SaysThatTheStoreIsNotCompared(t *testing.T) {

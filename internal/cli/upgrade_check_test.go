@@ -124,15 +124,15 @@ func TestClusterUpgrade(t *testing.T) {
 func TestUpgrade_RefusesBelowTheMinimumLevel(t *testing.T) {
 	t.Parallel()
 	for remedy, known := range map[string][]int16{
-		"upgrade all brokers to 0.7.0":      {34, 32, 34},
-		"which the brokers already support": {34, 34, 34},
+		"run release 0.7.0 on all brokers":        {34, 32, 34},
+		"The brokers already support the minimum": {34, 34, 34},
 	} {
 		addr, level := levelled(t, 32, known...)
 		for line, code := range map[string]int{
 			"upgrade-check": 10, "upgrade-check --wait 1h": 10, "upgrade-check --level-only": 10, "cluster upgrade --yes": 1,
 		} {
 			hf(t, "", append(strings.Fields(line), "-b", addr)...).want(t, code, "uses feature level 32, and the minimum is 34",
-				remedy, "`holdfast cluster upgrade` of 0.7.0", "metadata.migrate=true", "docs/reference/upgrades.md")
+				remedy, "its `holdfast cluster upgrade`", "metadata.migrate=true", "docs/reference/upgrades.md")
 		}
 		if got := level.Load(); got != 32 {
 			t.Errorf("level %d after the refusals", got)

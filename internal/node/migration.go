@@ -57,8 +57,7 @@ func (n *Node) awaitServingLevel(ctx context.Context) error {
 			// Only a registered broker sends heartbeats, and it sends them to the controller, which now refuses all its commands.
 			if id := n.lastHeartbeat.Load(); id != nil && n.quorum.Leader() == n.dir.Identity().NodeID && n.quorum.LacksServingLevel(ctx) {
 				return fmt.Errorf("migrate the metadata: broker %d is still running an older version, and this one cannot be "+
-					"its controller. Start this one with its older version again, or stop all brokers and then start them with this "+
-					"version and %s=true", *id, config.MigrateKey)
+					"its controller. %s. Or start this one with its older version again", *id, migration.StartAdvice)
 			}
 			old = image
 			switch err := n.askToMigrate(ctx); {
@@ -91,8 +90,7 @@ func (n *Node) askToMigrate(ctx context.Context) error {
 	defer cancel()
 	_, err := n.quorum.Submit(ctx, controller.JoinMigration{Broker: n.dir.Identity().NodeID})
 	if _, isRefused := errors.AsType[*controller.Error](err); isRefused && migration.Obstacle(n.quorum.Image()) == "" {
-		return fmt.Errorf("the controller, broker %d, runs an older version. Stop all brokers, and start them with this version "+
-			"and %s=true", n.quorum.Leader(), config.MigrateKey)
+		return fmt.Errorf("the controller, broker %d, runs an older version. %s", n.quorum.Leader(), migration.StartAdvice)
 	}
 	if err == nil {
 		_, err = n.quorum.Submit(ctx, controller.FinalizeLevel{Level: meta.MinServingLevel})
@@ -111,7 +109,8 @@ func textOf(err error) string {
 	return err.Error()
 }
 
-// oldMetadataWait returns the beginning of the reason why a start with old metadata waits, or "" for other metadata.
+// oldMetadataWait says what a starting broker waits for while its metadata is below meta.MinServingLevel, and returns ""
+// otherwise. The text ends with "; ", because the caller appends the general reason why the broker is not registered yet.
 func (n *Node) oldMetadataWait() string {
 	image := n.quorum.Image()
 	switch {

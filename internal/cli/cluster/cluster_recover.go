@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/migration"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
@@ -216,7 +217,11 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 			return err
 		}
 	}
+	notice := migrationNotice(d.Remains().Image)
 	if o.dryRun {
+		if notice != "" {
+			a.Talk("%s", notice)
+		}
 		a.Talk("nothing was changed")
 		return nil
 	}
@@ -238,18 +243,18 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		return failure.WithFix(fmt.Errorf("recover: %w", err), "Run the command again: it continues where it stopped.")
 	}
 	join := d.Founding().String()
-	if d.IsCopy() {
+	switch {
+	case d.IsCopy():
 		join = copyPrefix + join
 		a.Talk("done. Start broker %d at addresses of its own, and without the original's brokers in --bootstrap.", d.Identity().NodeID)
 		a.Talk("deletion is paused until `holdfast cluster config set --delete deletion.paused`")
-	} else if migration.IsNeeded(d.Remains().Image) {
+	case notice != "":
 		a.Talk("done.")
-	} else {
+	default:
 		a.Talk("done. Start broker %d as before; clients can come back as soon as it runs.", d.Identity().NodeID)
 	}
-	if old := d.Remains().Image; migration.IsNeeded(old) {
-		a.Talk("the metadata has feature level %d, so start each survivor with %s=true. They serve clients once all of them run; "+
-			"see docs/reference/upgrades.md", old.FeatureLevel(), config.MigrateKey)
+	if notice != "" {
+		a.Talk("%s", notice)
 	}
 	if o.survivors != "" {
 		a.Talk("then add each of the other survivors, on its own machine:\n  %s",
@@ -257,6 +262,15 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 	}
 	a.Talk("the old metadata is kept in %s", filepath.Join(dir, rescue.Kept(d.Founding())))
 	return nil
+}
+
+// migrationNotice says how to start the survivors if their metadata must be migrated, and returns "" otherwise.
+func migrationNotice(image *meta.Image) string {
+	if !migration.IsNeeded(image) {
+		return ""
+	}
+	return fmt.Sprintf("the metadata has feature level %d and needs a migration, so start each survivor with %s=true after the "+
+		"recovery. They serve clients once all of them run; see docs/reference/upgrades.md", image.FeatureLevel(), config.MigrateKey)
 }
 
 // mustAskIfStale is false for a copy, whose original always counts as having gone on.

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/migration"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -62,7 +63,7 @@ func (l featureLevels) isPending() bool { return l.finalized > 0 && l.newest > l
 
 // isBelowMinimum reports whether the cluster uses a feature level at which brokers of this version do not serve.
 func (l featureLevels) isBelowMinimum() bool {
-	return l.finalized > 0 && l.finalized < int(meta.MinServingLevel)
+	return migration.IsNeededAt(meta.FeatureLevel(l.finalized))
 }
 
 // errBelowMinimum means that a cluster cannot be upgraded to this version one broker at a time.
@@ -70,15 +71,14 @@ var errBelowMinimum = errors.New("brokers of this version cannot join it")
 
 // belowMinimum returns errBelowMinimum with its cause, the two remedies and an exit status.
 func (a *app) belowMinimum(l featureLevels, exit int) error {
-	first := "upgrade all brokers to 0.7.0, and run `holdfast cluster upgrade` of 0.7.0"
+	opening := "To raise the level, "
 	if len(l.known) > 0 && slices.Min(slices.Collect(maps.Values(l.known))) >= int(meta.MinServingLevel) {
-		first = "run `holdfast cluster upgrade` of 0.7.0, which the brokers already support"
+		opening = "The brokers already support the minimum, but it is not finalised. " + opening
 	}
 	return &failure.Failure{Code: exit,
 		Err: fmt.Errorf("the cluster at %s uses feature level %d, and the minimum is %d: %w", a.Target, l.finalized,
 			meta.MinServingLevel, errBelowMinimum),
-		Fix: "Without downtime: " + first + ".\n" +
-			"Or stop all brokers, and start them in this version with metadata.migrate=true. See docs/reference/upgrades.md."}
+		Fix: opening + migration.Remedies + "See docs/reference/upgrades.md."}
 }
 
 // checkFinalize checks whether the newest feature level can be finalised. `refusal` is the reason why not, or nil

@@ -13,12 +13,17 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// IsNeeded reports whether the image is of a cluster below meta.MinServingLevel. An empty image is of no cluster.
-func IsNeeded(image *meta.Image) bool {
-	return 0 < image.FeatureLevel() && image.FeatureLevel() < meta.MinServingLevel
-}
+// IsNeededAt reports whether a cluster with this feature level must be migrated before a broker of this version serves.
+// Level 0 means that no cluster is known yet.
+func IsNeededAt(level meta.FeatureLevel) bool { return 0 < level && level < meta.MinServingLevel }
 
-// Obstacle says which of a client's topics has a name that an internal topic will need, and what to do. It returns "" for none.
+// IsNeeded is IsNeededAt for the feature level of the image.
+func IsNeeded(image *meta.Image) bool { return IsNeededAt(image.FeatureLevel()) }
+
+// Obstacle returns why the image cannot be migrated and what to do about it, or "" if it can be migrated.
+//
+// At old feature levels, a client could create a topic with a name that was later reserved for an internal topic. After a
+// migration, the brokers would mistake that topic's records for their own.
 func Obstacle(image *meta.Image) string {
 	for _, internal := range []struct {
 		name  string
@@ -27,16 +32,19 @@ func Obstacle(image *meta.Image) string {
 		t := cmp.Or(image.TopicByName(internal.name), image.TopicLike(internal.name))
 		if t != nil && image.FeatureLevel() < internal.since {
 			return fmt.Sprintf("a client has created the topic %s, and an internal topic needs that name. Start the cluster with %s, "+
-				"copy what you need of the topic, and run `%s`", t.Name, previousRelease, shell.Holdfast("topic delete", t.Name))
+				"copy what you need of the topic, and run `%s`. The deletion may be impossible to undo",
+				t.Name, previousRelease, shell.Holdfast("topic delete", t.Name))
 		}
 	}
 	return ""
 }
 
-// Effects are what a cluster has asked for in vain at its old level, and gets after the migration.
+// Effects describes how a migration changes the behaviour of a cluster. An old cluster can have policies, ACLs and settings that
+// its feature level ignores. They take effect when the level rises.
 type Effects struct {
 	Compacted []string // Compacted names the clients' topics whose compaction starts.
-	// MayCompactMore is true if the file of another broker may make compaction the default.
+	// MayCompactMore is true if some topic has no cleanup.policy of its own, and another broker's configuration file, which
+	// this broker cannot read, may make compaction the default.
 	MayCompactMore bool
 	// ExpiresOffsets is true if a running group will lose its committed offsets in the topics that it has left.
 	ExpiresOffsets bool
@@ -45,9 +53,9 @@ type Effects struct {
 }
 
 // StartsDeletion reports whether the cluster may delete something that it has kept so far.
-func (e Effects) StartsDeletion() bool {
-	return len(e.Compacted) > 0 || e.MayCompactMore || e.ExpiresOffsets
-}
+func (e Effects) StartsDeletion() bool { return e.startsCompaction() || e.ExpiresOffsets }
+
+func (e Effects) startsCompaction() bool { return len(e.Compacted) > 0 || e.MayCompactMore }
 
 // actsFrom has the settings that can be set below the level from which they act.
 var actsFrom = map[string]meta.FeatureLevel{
@@ -103,9 +111,12 @@ func EffectsOn(image *meta.Image, file *config.Broker) (e Effects) {
 	return e
 }
 
-// Overrides returns the cluster settings that the migration stores. They keep off what could surprise an operator, unless the
-// controller's configuration `file` sets it: nobody has asked for automatic reassignments, and the law may require that topics are
-// deleted at once.
+// Overrides returns the cluster settings that the controller stores together with the new feature level:
+//
+//   - Two features that are on by default in a new cluster stay off, unless the old level already has them or the controller's
+//     configuration `file` sets them. Replacing dead brokers would start reassignments that the operator does not expect, and
+//     keeping deleted topics may violate a legal duty to delete them at once.
+//   - Deletion is paused if the cluster might otherwise delete something that it has kept so far.
 func Overrides(image *meta.Image, file *config.Broker) map[string]string {
 	overrides := map[string]string{}
 	for key, off := range map[string]string{config.ReplaceAfterKey: "-1", config.DeletedKeptForKey: "0"} {

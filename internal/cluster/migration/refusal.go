@@ -12,20 +12,29 @@ import (
 // previousRelease is the last release that serves at every level below meta.MinServingLevel.
 const previousRelease = "release 0.7.0"
 
+// StartAdvice tells an operator how to start a migration.
+const StartAdvice = "Stop all brokers, and start them all with this version and " + config.MigrateKey + "=true"
+
+// Remedies lists the two ways to reach meta.MinServingLevel. It completes a sentence such as "To raise the level, ".
+const Remedies = "do one of these:\n" +
+	"  - Without downtime: run " + previousRelease + " on all brokers, and finalise it with its `holdfast cluster upgrade`. " +
+	"Then upgrade one broker at a time.\n" +
+	"  - " + StartAdvice + ". No release before 0.7.0 starts afterwards.\n"
+
 // PauseNotice says why the migration sets deletion.paused, and what to do then. It returns "" if the migration does not.
 func (e Effects) PauseNotice() string {
+	if !e.StartsDeletion() {
+		return ""
+	}
 	var reasons []string
 	advice := "Retention is paused too, so run `holdfast cluster config set --delete deletion.paused` before the disks fill"
-	if len(e.Compacted) > 0 || e.MayCompactMore {
+	if e.startsCompaction() {
 		reasons = append(reasons, "compaction starts in all topics whose cleanup.policy is compact")
 		advice += ". To keep all records of such a topic, first run `holdfast topic alter NAME --set cleanup.policy=delete " +
 			"--set retention.ms=-1 --set retention.bytes=-1`"
 	}
 	if e.ExpiresOffsets {
 		reasons = append(reasons, "a running group's offsets begin to expire in the topics that it no longer reads")
-	}
-	if len(reasons) == 0 {
-		return ""
 	}
 	return "the migration sets deletion.paused=true, because " + strings.Join(reasons, ", and ") + ". " + advice
 }
@@ -52,10 +61,7 @@ func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 	} else {
 		b.WriteString("To raise the level,")
 	}
-	fmt.Fprintf(&b, " do one of these:\n"+
-		"  - Run %s on all brokers, and finalise it with `holdfast cluster upgrade`. Then upgrade one broker at a time.\n"+
-		"  - Stop all brokers, and start them all with this version and %s=true. No release before 0.7.0 starts afterwards.\n",
-		previousRelease, config.MigrateKey)
+	b.WriteString(" " + Remedies)
 	e := EffectsOn(image, file)
 	list(&b, "These topics will keep only the newest record of each key", e.Compacted)
 	list(&b, "These ACLs match nobody today, and will take effect", e.ACLs)
@@ -63,7 +69,8 @@ func Refuse(image *meta.Image, file *config.Broker) *RefusedError {
 	if notice := e.PauseNotice(); notice != "" {
 		fmt.Fprintf(&b, "With %s=true, %s.\n", config.MigrateKey, notice)
 	} else if len(e.ACLs)+len(e.Settings) == 0 {
-		b.WriteString("This metadata has no topic, ACL or setting that begins to act with the higher level.\n")
+		b.WriteString("No topic, ACL or setting was found that takes effect with the higher level. " +
+			"Only this broker's metadata and configuration were checked, so also read the changes by feature level.\n")
 	}
 	b.WriteString("See docs/reference/upgrades.md")
 	return &RefusedError{b.String()}

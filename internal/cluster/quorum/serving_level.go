@@ -20,8 +20,11 @@ func (q *Quorum) LacksServingLevel(ctx context.Context) bool {
 	return q.call(ctx, func(c *core) { answer <- c.lacksServingLevel() }) == nil && <-answer
 }
 
-// lacksServingLevel also looks at the entries that are not applied. After a crash, nobody may know that the one which raises the
-// level is committed, and only an election finds that out.
+// lacksServingLevel reports whether the applied metadata is below meta.MinServingLevel, and no later entry of this member's
+// Raft log raises it to that level.
+//
+// Entries that are not applied count, because all members may have crashed before they learned that such an entry is committed.
+// Only a new leader can then commit it, so a member that has the entry must be allowed to lead.
 func (c *core) lacksServingLevel() bool {
 	if !migration.IsNeeded(c.image) {
 		return false

@@ -25,7 +25,8 @@ func Copy(image *meta.Image, id kafka.ClusterID) (*meta.Image, error) {
 	records := image.Records()
 	for i, r := range records {
 		switch r := r.(type) {
-		// Raise the feature level, so that a version that does not support deletion.paused cannot open the copy.
+		// The release that wrote an old snapshot can still be started on its copy. Raise the feature level, so that a release
+		// which would ignore deletion.paused refuses the copy.
 		case *meta.Cluster:
 			records[i] = &meta.Cluster{ID: id, FeatureLevel: max(r.FeatureLevel, meta.LevelDeletion)}
 		case *meta.Broker:
