@@ -72,15 +72,25 @@ type Fetch struct {
 	From             kafka.Offset
 	// HighWatermark and Cleaned are the leader's.
 	HighWatermark, Cleaned kafka.Offset
+	// LacksRemoved is true if the leader's log has lost a record to compaction between From and Reaped. See MayLackRemoved.
+	LacksRemoved bool
+}
+
+// MayLackRemoved reports whether Tell needs LacksRemoved, which takes a read of the log. A leader that has copied a compacted
+// log has not cleaned it itself, so only the missing records show that they were committed. Reaped does not show it, because
+// a replica that has lost its ledger sets Reaped to its log end.
+func (x Fetch) MayLackRemoved(own compaction.PeerState) bool {
+	return (x.IsInISR || x.IsInELR) && max(x.HighWatermark, x.Cleaned) <= x.From && x.From < own.Reaped
 }
 
 // Tell decides whether a leader's response includes its compaction state `own`, and whether it includes records. That
 // state can make a follower discard its log, so a follower on which an election may rely must not get it.
 func (x Fetch) Tell(own compaction.PeerState) (state, records bool) {
 	isListed := x.IsInISR || x.IsInELR
+	lacksCompacted := x.From < x.Cleaned || x.LacksRemoved
 	// A response without the state counts as a match, and a matched follower that has reached the high watermark keeps its log.
 	// So the state must not be withheld from a follower that only seems complete because a crash has moved the high watermark back.
-	seemsComplete := x.HighWatermark <= x.From && x.From < x.Cleaned
+	seemsComplete := x.HighWatermark <= x.From && lacksCompacted
 	switch {
 	case own.SupersedeEnd == 0:
 		return false, true
@@ -89,7 +99,7 @@ func (x Fetch) Tell(own compaction.PeerState) (state, records bool) {
 		return false, false
 	// It has all committed records, and so has seen every removed tombstone. Compacted records are committed, even if a
 	// crash has moved the high watermark back.
-	case isListed && x.IsCandidate && x.From >= max(x.HighWatermark, x.Cleaned):
+	case isListed && x.IsCandidate && x.From >= x.HighWatermark && !lacksCompacted:
 		return false, true
 	}
 	return true, true

@@ -112,11 +112,12 @@ func TestModel_RefutesMutants(t *testing.T) {
 		"no log is rewound":                        replaced(follower.Rewind, follower.Refuse),
 		"the leader tells the ELR to copy anew":    misledLeader(func(x *follower.Fetch) { x.IsInELR = false }),
 		"the leader does not wait after a restart": misledLeader(func(x *follower.Fetch) { x.IsInISR = x.IsInISR && x.IsCandidate }),
-		"the leader trusts a low high watermark":   misledLeader(func(x *follower.Fetch) { x.Cleaned = 0 }),
+		"the leader trusts a low high watermark":   misledLeader(func(x *follower.Fetch) { x.Cleaned, x.LacksRemoved = 0, false }),
+		"removed records prove nothing":            misledLeader(func(x *follower.Fetch) { x.LacksRemoved = false }),
 
 		"the leader withholds its state from a restored follower": misledLeader(func(x *follower.Fetch) {
 			if !x.IsCandidate {
-				x.Cleaned = 0
+				x.Cleaned, x.LacksRemoved = 0, false
 			}
 		}),
 		"no log restarts at its end":            misled(func(_ *facts, r *answer) { r.Epochs = nil }),

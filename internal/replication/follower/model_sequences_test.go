@@ -54,6 +54,14 @@ var safeSequences = []sequence{
 		"write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, catch up 2, remove tombstones 0, crash 0, restore a follower 1, " +
 			"fetch 1",
 		allCatchUp},
+	{"a restored follower has a deleted key, and its crashed leader has missed the tombstone", 3,
+		"shrink the ISR 2, write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, remove tombstones 0, catch up 2, elect 2, " +
+			"crash 2, restore a follower 1",
+		allCatchUp},
+	{"a restored follower has a deleted key, and its crashed leader has lost its ledger", 3,
+		"write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, catch up 2, remove tombstones 0, crash 0, lose the ledger 0, " +
+			"restore a follower 1",
+		allCatchUp},
 	{"an operator goes back to the history that a restored leader lacked", 3,
 		"take a snapshot 0, write 0, catch up 1, catch up 2, catch up 2, make a checkpoint 0, restore the leader 0, write 0, " +
 			"catch up 1, catch up 1, evict 0, catch up 1, force a recovery 2",
@@ -68,16 +76,8 @@ var safeSequences = []sequence{
 		allCatchUp},
 }
 
-// limits violate a demand. Each takes more than two failures, or a new replica and two failures of which one is an unnoticed restore.
+// limits violate a demand. Each takes more than two failures.
 var limits = []sequence{
-	{"a restored follower keeps a deleted key behind a crashed leader that has missed the tombstone", 3,
-		"shrink the ISR 2, write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, remove tombstones 0, catch up 2, elect 2, " +
-			"crash 2, restore a follower 1",
-		"a follower at the leader's log end has other values"},
-	{"a restored follower keeps a deleted key behind a crashed leader that has lost its ledger", 3,
-		"write 0, catch up 1, take a snapshot 1, delete 0, catch up 1, catch up 2, remove tombstones 0, crash 0, lose the ledger 0, " +
-			"restore a follower 1",
-		"a follower at the leader's log end has other values"},
 	{"a follower that has lost its ledger lacks a key behind a restored leader", 3,
 		"write 0, take a snapshot 0, write 0, catch up 1, catch up 2, catch up 1, compact 1, restore the leader 0, lose the ledger 1",
 		"a follower at the leader's log end has other values"},

@@ -580,8 +580,11 @@ func (m *model) respond(x *replica) (r response) {
 		return r
 	}
 	state := compaction.PeerState{SupersedeEnd: l.ledger.SupersedeEnd, Reaped: l.ledger.Reaped, ReapCount: l.reapCount}
-	tellsState, sendsRecords := m.tell(follower.Fetch{IsInISR: x.isInISR, IsInELR: x.isInELR, IsCandidate: x.isCandidate, From: r.From,
-		HighWatermark: l.high, Cleaned: l.ledger.Cleaned}, state)
+	fetch := follower.Fetch{IsInISR: x.isInISR, IsInELR: x.isInELR, IsCandidate: x.isCandidate, From: r.From,
+		HighWatermark: l.high, Cleaned: l.ledger.Cleaned}
+	fetch.LacksRemoved = fetch.MayLackRemoved(state) &&
+		slices.ContainsFunc(l.slots[r.From:min(state.Reaped, l.end())], func(s slot) bool { return s.isCompacted })
+	tellsState, sendsRecords := m.tell(fetch, state)
 	if tellsState {
 		r.Told = state
 	}

@@ -42,6 +42,7 @@ type FollowerResult struct {
 func (p *Partition) ReadForFollower(r FollowerRead) (result FollowerResult) {
 	state := p.readBetweenCompactions(&result.Range, func() { result = p.readAsReplica(r) })
 	state.Reaped = max(state.Reaped, result.orphaned)
+	result.fetch.LacksRemoved = result.fetch.MayLackRemoved(state) && p.log.HasRemovedRecords(r.From, state.Reaped)
 	switch tellsState, sendsRecords := result.fetch.Tell(state); {
 	case result.Code != kafka.ErrNone:
 	case !sendsRecords:

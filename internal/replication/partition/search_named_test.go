@@ -40,6 +40,8 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"only the next leader can compare a follower":    "send:p+ stall:C elect:B+ send:q+ send:q+ trim:2+ lose-epochs:A sync blackout:A",
 
 		"a restored replica is only at a new leader's high watermark": "send:t+ kill:B push retain send:p+ restore:A fetch:A restart:C",
+		"it has a deleted key, and its leader has only copied the log": "send:p+ snapshot:B tombstone+ send:q+ reap wipe:C sync " +
+			"blackout:C start:C restore:B fetch:B",
 
 		"a restored leader continues the store, so a late follower is replaced": "send:n send:q+ restart:C restore:A evict:2 kill:B",
 
@@ -74,9 +76,6 @@ func TestSearch_Limits(t *testing.T) {
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)
-	// This one also needs a restore that goes unnoticed. A replica that a reassignment adds is like the wiped one.
-	expect(t, "a deleted key returns", mutant{},
-		"send:p+ snapshot:B tombstone+ send:q+ reap wipe:C sync blackout:C start:C restore:B fetch:B", wrong)
 }
 
 // A broker crashes at every file operation with which it leaves a bad state.
