@@ -26,6 +26,7 @@ package api
 //     broker's id on a broker's.
 //   - A consumer that names its rack is sent to an in-sync follower there without
 //     replica.selector.class. A follower that is out of touch or out of sync sends it back (fetch_nearest.go).
+//     A consumer that keeps ignoring the redirection is served by the leader.
 //   - A leader without contact with the controller refuses a consumer that has caught up (isolated.go).
 //   - A consumer that names its rack gets no leader hints (hints.go).
 //   - A reply that has records and leaves committed ones behind does not wait for
@@ -33,7 +34,9 @@ package api
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
 //     the last of them, and waits for that as for an empty reply. With version 4 and read_uncommitted it gets none.
 //   - Evicted records have leader epoch -1, and no aborted record is among them. A reply has fewer of them when
-//     memory is short, and never waits longer for the store than the request allows.
+//     memory is short.
+//   - A fetch that has nothing to return but awaits a download ignores fetch.min.bytes=0, may exceed its maximum wait, and
+//     then gets KAFKA_STORAGE_ERROR instead of an empty reply (fetch_evicted.go).
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).
@@ -78,14 +81,12 @@ type fetching struct {
 	// downloads are the downloads of evicted records that the last look has found unfinished.
 	downloads []<-chan struct{}
 	evicted   partition.EvictedConsumer // nil for a follower
-	// isFirstEvicted is true for a connection's first fetch of evicted records. isDelayed is true while only the wait for
-	// those keeps the reply back.
-	isFirstEvicted, isDelayed bool
-	full                      bool // every partition is answered, not only what changed
-	started                   bool
-	reader                    reader
-	pusher                    partition.Pusher                           // the way to a follower that takes pushes
-	refused                   map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
+	store     storeWait
+	full      bool // every partition is answered, not only what changed
+	started   bool
+	reader    reader
+	pusher    partition.Pusher                           // the way to a follower that takes pushes
+	refused   map[kafka.TopicIDPartition]kafka.ErrorCode // progress that was not taken
 }
 
 // reader is who fetches.
@@ -189,9 +190,11 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 	}
 	for {
 		b := f.build()
-		awaitsStore, isEnough := f.endEvictedScan(b), b.enough(f)
-		f.isDelayed = isEnough && awaitsStore
-		answered := isEnough && !awaitsStore || expired
+		now := f.a.o.Clock.Now()
+		isDue := b.enough(f, now) || !now.Before(f.wait.Until())
+		awaitsStore := f.endEvictedScan(b, isDue, now)
+		isOver := isDue && !awaitsStore || expired
+		answered := isOver && !f.looksLikeGap(b)
 		if f.session != nil {
 			f.session.of.EndScan(b.seen, answered)
 		}
@@ -200,7 +203,9 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 			return b.seal(f), true
 		}
 		b.reply.Release()
-		if f.park() {
+		if isOver {
+			f.store.hasTimedOut = true // The next scan reports the unfinished downloads as errors.
+		} else if f.park() {
 			return nil, false
 		}
 	}
@@ -208,8 +213,11 @@ func (f *fetching) Finish(expired bool) (*Reply, bool) {
 
 // Deadline implements Pending.
 func (f *fetching) Deadline() time.Time {
-	if f.isDelayed {
-		return f.firstDownloadDeadline()
+	switch {
+	case !f.started: // A fetch may spend its maximum wait in the connection's queue, and then still need a download.
+		return f.request.Received.Add(fetchWaitMax)
+	case f.store.delay > 0:
+		return f.request.Received.Add(f.store.delay)
 	}
 	return f.wait.Until()
 }

@@ -8,6 +8,10 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
+// downloadWait is how long a fetch with nothing else to return waits for a download, even if its maximum wait is shorter.
+// It must stay below the 3 s by which a response to Holdfast's commands may be late (ops.TimeoutOverhead).
+const downloadWait = 2500 * time.Millisecond
+
 // firstDownloadWait is how long a connection's first fetch of evicted records waits for them although it has local
 // records. Downloads are held only for open connections, so a consumer that is slow enough to reconnect for each fetch
 // would otherwise never get any. The value is Kafka's default for remote.fetch.max.wait.ms.
@@ -25,17 +29,48 @@ func (a *API) evictedConsumerOf(c *Conn) partition.EvictedConsumer {
 	return c.evicted
 }
 
-// endEvictedScan starts the downloads that the fetch needs. It reports whether the reply b has to wait for them.
-func (f *fetching) endEvictedScan(b *building) (mustWait bool) {
-	if f.evicted != nil && f.evicted.EndScan(b.left+b.sent) {
-		f.isFirstEvicted = true
-	}
-	return f.isFirstEvicted && len(f.downloads) > 0 && !b.hasEvicted && !b.found.Failed &&
-		f.a.o.Clock.Now().Before(f.firstDownloadDeadline())
+// storeWait is the state of one fetch's wait for downloads.
+type storeWait struct {
+	// delay is how long after its arrival the fetch is answered at the latest. It is 0 if the request's maximum wait applies.
+	delay       time.Duration
+	isFirst     bool // isFirst is true for a connection's first fetch of evicted records.
+	wasEmpty    bool // wasEmpty is true if the reply of the previous scan looked like a gap.
+	hasTimedOut bool // hasTimedOut is true once a partition with an unfinished download has to get an error.
 }
 
-func (f *fetching) firstDownloadDeadline() time.Time {
-	return f.request.Received.Add(min(firstDownloadWait, f.wait.Until().Sub(f.request.Received)))
+// looksLikeGap reports whether the reply b has neither records nor an error, only because a download is unfinished. Such a
+// reply is never sent, because brod would take the offset for one that compaction has emptied, and skip its record.
+//
+// In any other reply, the partition is empty and has no error, as when Kafka has no room for it. An error would make
+// ruby-kafka discard the records of the other partitions, and would make other clients back off.
+func (f *fetching) looksLikeGap(b *building) bool {
+	return len(f.downloads) > 0 && b.found.Bytes == 0 && !b.found.Failed
+}
+
+// endEvictedScan starts the downloads that the fetch needs. It reports whether the reply b has to wait for them. The
+// parameter isDue says whether the request's own limits would have b sent now.
+func (f *fetching) endEvictedScan(b *building, isDue bool, now time.Time) (mustWait bool) {
+	w := &f.store
+	if f.evicted != nil && f.evicted.EndScan(b.left+b.sent) {
+		w.isFirst = true
+	}
+	if len(f.downloads) == 0 || b.found.Failed {
+		w.delay, w.wasEmpty = 0, false
+		return false
+	}
+	waited, maxWait := now.Sub(f.request.Received), f.wait.Until().Sub(f.request.Received)
+	isEmpty := f.looksLikeGap(b)
+	switch {
+	case isEmpty && w.wasEmpty: // The deadline stays.
+	case isEmpty:
+		w.delay = max(maxWait, waited+downloadWait)
+	case isDue && w.isFirst && !b.hasEvicted:
+		w.delay = min(maxWait, firstDownloadWait)
+	default:
+		w.delay = 0
+	}
+	w.wasEmpty = isEmpty
+	return waited < w.delay
 }
 
 // placeEvicted puts evicted records after what has been written so far.

@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/binary"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -36,8 +37,8 @@ type building struct {
 type replyMarks struct{ topicCount, throttle int }
 
 // enough reports whether the reply can be sent without waiting.
-func (b *building) enough(f *fetching) bool {
-	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit()), f.a.o.Clock.Now()) || !f.hasPartitions()
+func (b *building) enough(f *fetching, now time.Time) bool {
+	return f.wait.Enough(&b.found, min(int(f.q.MinBytes), f.limit()), now) || !f.hasPartitions()
 }
 
 // takesAny reports whether the next batch may be of any size. Batches without a record do not use that turn up, within a bound.
@@ -178,6 +179,9 @@ func (f *fetching) read(b *building, part *partition.Partition, w session.Want, 
 		out.ReadResult, out.evicted, out.evictedParts = got.ReadResult, got.Evicted, got.EvictedParts
 		if got.Downloading != nil {
 			f.downloads = append(f.downloads, got.Downloading)
+			if f.store.hasTimedOut {
+				out.Code = kafka.ErrKafkaStorageError
+			}
 		}
 	}
 }

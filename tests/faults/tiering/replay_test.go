@@ -16,6 +16,7 @@ import (
 
 	"github.com/prometheus/procfs"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -30,6 +31,8 @@ const (
 	// A replay may add the cache of the sizing guide to the live heap. The allowance is for the connections, and for what
 	// is downloaded during a measurement.
 	replayCacheBytes, replayAllowance = 128 << 20, 48 << 20
+	// A fetch that has waited this long for room in the cache gets a retriable error.
+	replayDownloadWait = 2500 * time.Millisecond
 )
 
 // replay is one broker with an evicted history.
@@ -207,6 +210,7 @@ type replayConsumer struct {
 	conn    net.Conn
 	first   int
 	offsets []int64
+	sentAt  time.Time
 }
 
 // connect returns a consumer of `count` partitions from `first` on. Partition numbers wrap around.
@@ -239,6 +243,7 @@ func (c *replayConsumer) send(more ...kmsg.FetchRequestTopic) error {
 				PartitionMaxBytes: 1 << 20})
 	}
 	q.Version, q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.Topics = 5, 500, 1, 50<<20, slices.Insert(more, 0, history)
+	c.sentAt = time.Now()
 	_, err := c.conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
 	return err
 }
@@ -258,6 +263,9 @@ func (c *replayConsumer) receive() error {
 	}
 	for i, p := range reply.Topics[0].Partitions {
 		got, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: c.offsets[i]}, &p, nil, nil)
+		if errors.Is(got.Err, kerr.NotLeaderForPartition) && time.Since(c.sentAt) >= replayDownloadWait {
+			continue
+		}
 		if got.Err != nil {
 			return got.Err
 		}
