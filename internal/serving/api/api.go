@@ -82,6 +82,8 @@ type Conn struct {
 	// askedIsolated is when the client first asked for metadata while this broker was isolated, or nil.
 	askedIsolated atomic.Pointer[time.Time]
 
+	redirections redirections
+
 	unsent atomic.Int64 // what Owes was told, in all
 
 	peer       atomic.Pointer[auth.Identity]

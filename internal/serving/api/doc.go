@@ -90,6 +90,7 @@
 //	fetch_notifications.go  how they hear of what has changed
 //	fetch_evicted.go  how a fetch waits for evicted records, and sends them
 //	fetch_nearest.go  which replica a consumer with a rack reads from
+//	fetch_redirections.go  when a consumer that ignores redirections is served
 //	metadata_dead.go     which fenced brokers Metadata still lists
 //	metadata_listing.go  the topics of a reply to Metadata, encoded by hand
 //	metadata_missing.go  which clients ask for topics that do not exist

@@ -44,7 +44,7 @@ func (l *followerContact) isInTouch(r isr.ReplicaState, now time.Time) bool {
 func (f *fetching) fromFollower() bool { return f.request.Header.Version >= 11 && f.reader.rack != "" }
 
 // preferredReadReplica returns the in-sync follower in the consumer's rack from which the consumer should read
-// (KIP-392). It returns NoBroker if the leader is in that rack or no follower qualifies.
+// (KIP-392). It returns NoBroker if the leader is in that rack, no follower qualifies, or the consumer ignores redirections.
 func (f *fetching) preferredReadReplica(part *partition.Partition, w session.Want) kafka.BrokerID {
 	if !f.fromFollower() || f.reader.isReplica() {
 		return kafka.NoBroker
@@ -66,7 +66,15 @@ func (f *fetching) preferredReadReplica(part *partition.Partition, w session.Wan
 			best, end = r.ID, r.FetchEnd+1
 		}
 	}
+	if best != kafka.NoBroker && w.From < f.visible(part.Offsets()) && !f.mayRedirect(part, w) {
+		return kafka.NoBroker
+	}
 	return best
+}
+
+// mayRedirect counts a redirection at an offset that has records. It reports false if the consumer has ignored too many.
+func (f *fetching) mayRedirect(part *partition.Partition, w session.Want) bool {
+	return f.request.Conn.redirections.allow(part.ID(), w.From, f.request.Received)
 }
 
 // redirectToLeader sends a consumer back to the leader if it would make no progress on this follower. The response
@@ -82,7 +90,7 @@ func (f *fetching) redirectToLeader(part *partition.Partition, w session.Want, o
 			return // First serve the committed records that this follower has.
 		}
 	case kafka.ErrNotLeaderOrFollower: // The position is below this follower's local start.
-		if leader := part.FollowedLeader(); leader != kafka.NoBroker {
+		if leader := part.FollowedLeader(); leader != kafka.NoBroker && f.mayRedirect(part, w) {
 			out.preferred, out.Code = leader, kafka.ErrNone
 		}
 		return

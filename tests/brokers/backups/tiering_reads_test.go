@@ -2,6 +2,7 @@ package backups_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -204,6 +205,14 @@ func TestTiering_AFollowerSendsReadersOfEvictedRecordsToTheLeader(t *testing.T) 
 		r.WantSent("below the local start", r.Near, 1, int32(r.TopicLeader.ID))
 		r.WantSent("below the local start", r.TopicLeader, 1, -1)
 		r.WantSent("at the local start", r.TopicLeader, 2, int32(r.Near.ID))
+
+		// A consumer that ignores redirections has to learn that this broker is not the leader.
+		c, q := v.Dial(r.Near), fetchAt(1, 1, time.Second, "t")
+		defer c.Close()
+		q.Rack = r.Near.Host
+		for i, want := range []string{"redirected", "redirected", "redirected", "error 6"} {
+			wantFetch(c, fmt.Sprint("fetch ", i), q, want, 0)
+		}
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -95,6 +96,51 @@ func TestNearest_AnIdleFollowerKeepsItsConsumers(t *testing.T) {
 			r.T.Errorf("the follower sends its consumer to %d", to)
 		}
 		r.WantSent("after an idle minute", r.TopicLeader, 1, int32(r.Near.ID))
+	})
+}
+
+func TestNearest_AConsumerThatIgnoresRedirectionsIsServed(t *testing.T) {
+	withRacks(t, func(r *fixture.RackCluster) {
+		r.Produce(r.Admin, "t", 0, 1, 2)
+		<-time.After(time.Second)
+		for name, x := range map[string]struct {
+			from         int64
+			minBytes     int32
+			sessionEpoch int32
+			pause        time.Duration
+			want         string // Each fetch is a dot if it is redirected, and otherwise the offset that it gets.
+		}{
+			"without a session": {sessionEpoch: -1, want: "...0...1....."},
+			"in a session":      {want: "...0...1....."},
+			"with a minimum":    {from: 1, minBytes: 1 << 20, sessionEpoch: -1, want: "...1."},
+			"every few minutes": {sessionEpoch: -1, pause: 2 * time.Minute, want: "....."},
+		} {
+			c, q, got := r.Dial(r.TopicLeader), kmsg.NewPtrFetchRequest(), ""
+			q.Version, q.Rack, q.MinBytes, q.MaxWaitMillis, q.SessionEpoch = 11, r.Near.Host, x.minBytes, 500, x.sessionEpoch
+			wanted := kmsg.NewFetchRequestTopicPartition()
+			wanted.FetchOffset, wanted.PartitionMaxBytes = x.from, 1 // A response has one batch.
+			for range x.want {
+				q.Topics = []kmsg.FetchRequestTopic{{Topic: "t", Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+				response := brokertest.RoundTrip[*kmsg.FetchResponse](c, q)
+				if response.SessionID != 0 {
+					q.SessionID, q.SessionEpoch = response.SessionID, q.SessionEpoch+1
+				}
+				switch p := response.Topics[0].Partitions[0]; {
+				case p.PreferredReadReplica == int32(r.Near.ID) && len(p.RecordBatches) == 0:
+					got += "."
+				case p.PreferredReadReplica == -1 && len(p.RecordBatches) > 0:
+					got += fmt.Sprint(wanted.FetchOffset)
+					wanted.FetchOffset++
+				default:
+					got += "?"
+				}
+				<-time.After(x.pause)
+			}
+			c.Close()
+			if got != x.want {
+				r.T.Errorf("%s: the fetches get %s, want %s", name, got, x.want)
+			}
+		}
 	})
 }
 
