@@ -18,6 +18,8 @@ const (
 	DownloadWait = 15 * time.Second
 	// pollWait limits the wait of one request, during which the connection serves no other fetch.
 	pollWait = 500 * time.Millisecond
+	// leaderWait is how long a leader may wait for a download, whatever the request says, before it answers KAFKA_STORAGE_ERROR.
+	leaderWait = 2500 * time.Millisecond
 	// responseBytes is far above what callers ask for, because it also limits how much a leader downloads at once.
 	responseBytes = 16 << 20
 	readCommitted = 1
@@ -38,8 +40,8 @@ type Fetch struct {
 	Err error // Err includes the error code of Got. If it is nil and Got has no batches, the partition ends at From.
 }
 
-// Fetch sets the results of fetches from different partitions. While all of them have ErrNotSent, it asks again, for
-// about the time `wait`. With `committed`, partitions end at their last stable offset, and list aborted transactions.
+// Fetch sets the results of fetches from different partitions. While all of them may be waiting for downloads, it asks
+// again, for about the time `wait`. With `committed`, partitions end at their last stable offset, and list aborted transactions.
 func (r *Reader) Fetch(ctx context.Context, committed bool, wait time.Duration, list ...*Fetch) {
 	q := kmsg.NewFetchRequest()
 	if q.MaxBytes = responseBytes; committed {
@@ -51,12 +53,17 @@ func (r *Reader) Fetch(ctx context.Context, committed bool, wait time.Duration, 
 			all.Go(func() { leader{r, id}.fetch(ctx, q, led) })
 		}
 		all.Wait()
-		if wait <= 0 || slices.ContainsFunc(list, func(f *Fetch) bool { return !errors.Is(f.Err, ErrNotSent) }) {
+		if slices.ContainsFunc(list, (*Fetch).hasStorageError) {
+			wait -= leaderWait
+		}
+		if wait <= 0 || slices.ContainsFunc(list, func(f *Fetch) bool { return !errors.Is(f.Err, ErrNotSent) && !f.hasStorageError() }) {
 			return
 		}
 		q.MinBytes, q.MaxWaitMillis = 1, int32(min(wait, pollWait).Milliseconds())
 	}
 }
+
+func (f *Fetch) hasStorageError() bool { return errors.Is(f.Err, kerr.KafkaStorageError) }
 
 // fetch adds the partitions to q, sends it, and sets their results.
 func (l leader) fetch(ctx context.Context, q kmsg.FetchRequest, list []*Fetch) {

@@ -126,6 +126,17 @@ func TestTiering_LookUpsAndCommandsWaitForASlowStore(t *testing.T) {
 	})
 }
 
+func TestTiering_CommandsWaitLongerForADownloadThanOneFetch(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startWaitingRig(t, "orders")
+		slowReads(v, 6*time.Second)
+		topic := scanTopic(v, "orders")
+		if got, err := scan.FetchBatches(t.Context(), topic, topic.At(0, 0, 1<<20)); err != nil || len(got) != 1 {
+			t.Errorf("a search gets %d batches and %v, want one batch", len(got), err)
+		}
+	})
+}
+
 func TestTiering_ReadersStopAtAFailingStoreAndAtDamage(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := startReadingRig(t, 1)
