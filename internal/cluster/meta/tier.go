@@ -70,6 +70,23 @@ func (i *Image) EvictedManifest(id kafka.TopicIDPartition) *Manifest {
 		End: t.Evictable, Bytes: a.Bytes, Break: a.Break, Kept: a.Kept, OldestAge: a.OldestAge}
 }
 
+// OwnEpochsFrom returns the offset from which a partition's stored records have this cluster's leader epochs. That is 0 unless
+// a restore has attached the topic: it then keeps its id, and the records of the restore point keep their epochs, also after
+// a claim of the archive.
+func (i *Image) OwnEpochsFrom(id kafka.TopicIDPartition) kafka.Offset {
+	t := i.TopicByID(id.TopicID)
+	if t == nil || t.Mirror == nil || t.Mirror.SourceID != t.ID {
+		return 0
+	}
+	if n := len(t.Mirror.Ends); n > 0 && int(id.Partition) >= n { // The partition was added after the restore.
+		return 0
+	}
+	if end := t.Mirror.End(id.Partition); end != kafka.NoOffset {
+		return end
+	}
+	return math.MaxInt64 // The restore has not recorded its end.
+}
+
 // IsAttached reports whether the partition's history is read from another cluster's restore point. t may be nil.
 func (t *Tier) IsAttached() bool { return t != nil && t.Attached != Attachment{} }
 

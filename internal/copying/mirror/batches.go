@@ -35,10 +35,14 @@ func batchesOf(data []byte, aborted []mirrorsource.Aborted) iter.Seq2[batch, *mi
 			if err != nil || b.bytes == nil {
 				return
 			}
-			if b.abortedOrMarker = aborts.isAbortedOrMarker(b); !yield(b, nil) {
+			data, end = data[len(b.bytes):], b.End()
+			if b.IsSyntheticMarker() { // Nobody has written it: the source stores an empty batch at this offset.
+				b.bytes, b.Header = record.Filler(nil, b.BaseOffset, end)
+			}
+			b.abortedOrMarker = aborts.isAbortedOrMarker(b)
+			if !yield(b, nil) {
 				return
 			}
-			data, end = data[len(b.bytes):], b.End()
 		}
 	}
 }

@@ -211,3 +211,18 @@ func TestCourse_AnEmptyAnswerProvesNothing(t *testing.T) {
 		t.Errorf("behind a batch that proves the hole, it goes on at %d", c.From())
 	}
 }
+
+// A source of Holdfast sends a synthetic marker for the empty batch at the end of its log.
+func TestCopy_TakesASyntheticMarkerForAnEmptyBatch(t *testing.T) {
+	f := answer(4, batch(0, "a", 0), record.SyntheticMarker(3, 0))
+	var into mirror.AppendBuffer
+	_, err := into.Add(0, f)
+	if got, want := formatBatches(t, 0, into), "0a 1-4"; err != nil || got != want {
+		t.Errorf("the copy is %q with the error %v, want %q", got, err, want)
+	}
+	for b, err := range mirror.EachBatch(f) {
+		if err != nil || b.IsAbortedOrMarker || b.IsFiller() != (b.BaseOffset == 3) {
+			t.Errorf("a failback reads %+v with the error %v, want a record and an empty batch", b.Header, err)
+		}
+	}
+}

@@ -24,10 +24,9 @@ type batch struct {
 // batchIndexBytes is the memory of one batch value.
 const batchIndexBytes = 32
 
-// indexBatches indexes the batches of `content` that begin below the offset `to`, and sets their leader epoch to -1.
-// The stored epoch may be that of another cluster, or one that the leader's log does not know any more. A client
-// would take either for a truncation.
-func indexBatches(content []byte, to kafka.Offset) batches {
+// indexBatches indexes the batches of `content` that begin below the offset `to`, and sets the leader epochs with which
+// they are served.
+func indexBatches(content []byte, to kafka.Offset, source *Source) batches {
 	count := 0 // With small batches, an index that grows would allocate as much as the records.
 	for at := 0; at < len(content); count++ {
 		h, _ := record.ParseHeader(content[at:])
@@ -40,7 +39,7 @@ func indexBatches(content []byte, to kafka.Offset) batches {
 			break
 		}
 		bytes := content[at : at+h.Size()]
-		record.SetBase(bytes, h.BaseOffset, kafka.NoLeaderEpoch)
+		record.SetBase(bytes, h.BaseOffset, source.epochOf(&h))
 		all.index = append(all.index, batch{h.BaseOffset, h.End(), recordsEnd(bytes, &h), int32(at), int32(len(bytes))})
 		at += len(bytes)
 	}

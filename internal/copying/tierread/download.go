@@ -77,7 +77,7 @@ func (r *Reader) download(it *item, l location) {
 	var got outcome
 	var content []byte
 	if content, got.parts, got.err = r.get(ctx, id, l); got.err == nil && l.Level == archivestore.LevelRecords {
-		got.batches = indexBatches(content, l.To)
+		got.batches = indexBatches(content, l.To, &l.source)
 	}
 	if got.err == nil && l.Level == archivestore.LevelManifest {
 		got.parts = slices.Clone(got.parts[:min(len(got.parts), manifestExtents)])

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
-	"holdfast/internal/storage/log"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
 )
 
@@ -17,18 +17,18 @@ const lookupsMax = 16
 
 // FindTime implements partition.EvictedRecords. It descends only into extents whose largest timestamp can be the
 // answer, which usually takes up to four downloads. They bypass the cache, and do not wait for the rate limit.
-func (r *Reader) FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (log.TimestampOffset,
+func (r *Reader) FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (partition.OffsetAt,
 	bool, error) {
 	select {
 	case r.lookups <- struct{}{}:
 		defer func() { <-r.lookups }()
 	case <-ctx.Done():
-		return log.TimestampOffset{}, false, ctx.Err()
+		return partition.OffsetAt{}, false, ctx.Err()
 	}
 	ctx = objects.WithIdleTimeout(ctx, stallTimeout)
 	source := r.o.Source(id)
 	if source.Manifest.Name == "" || to > source.Evictable {
-		return log.TimestampOffset{}, false, errUnlisted(to - 1)
+		return partition.OffsetAt{}, false, errUnlisted(to - 1)
 	}
 	s := search{r: r, id: id, ts: ts, from: from, to: to}
 	err := s.visit(ctx, location{archivestore.ManifestExtent(source.Manifest, from, to), source})
@@ -70,7 +70,7 @@ type search struct {
 	id       kafka.TopicIDPartition
 	ts       kafka.Timestamp
 	from, to kafka.Offset
-	best     log.TimestampOffset
+	best     partition.OffsetAt
 	isFound  bool
 }
 
@@ -91,7 +91,7 @@ func (s *search) visit(ctx context.Context, l location) error {
 	case err != nil:
 		return err
 	case l.Level == archivestore.LevelRecords:
-		return s.scan(content)
+		return s.scan(content, &l.source)
 	case parts[len(parts)-1].To < l.To:
 		return errUnlisted(parts[len(parts)-1].To)
 	case s.ts == kafka.TimestampMax:
@@ -108,7 +108,7 @@ func (s *search) visit(ctx context.Context, l location) error {
 	return nil
 }
 
-func (s *search) scan(content []byte) error {
+func (s *search) scan(content []byte, source *Source) error {
 	var c record.Cursor
 	var x record.Record
 	for len(content) > 0 {
@@ -119,7 +119,7 @@ func (s *search) scan(content []byte) error {
 		}
 		for c.Open(bytes, &h); c.Next(&x); {
 			if x.Offset >= s.from && x.Offset < s.to && s.improves(x.Timestamp, x.Offset) {
-				s.best, s.isFound = log.TimestampOffset{Timestamp: x.Timestamp, Offset: x.Offset}, true
+				s.best, s.isFound = partition.OffsetAt{Timestamp: x.Timestamp, Offset: x.Offset, Epoch: source.epochOf(&h)}, true
 			}
 		}
 		if err := c.Err(); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
 func inBubble(t *testing.T, cacheBytes int, test func(*testing.T, *rig)) {
@@ -229,6 +230,26 @@ func TestFindTime_AgreesWithAScan(t *testing.T) {
 			}
 			if n := r.Stats().Downloads - before; n > 12 {
 				t.Errorf("time %d in [%d, %d) took %d downloads", ts, from, to, n)
+			}
+		}
+	})
+}
+
+func TestRead_ServesOnlyThisClustersEpochs(t *testing.T) {
+	inBubble(t, 0, func(t *testing.T, r *rig) {
+		r.addChunks(1, 1, "rrrr")
+		source := *r.source.Load()
+		source.OwnEpochsFrom = 2
+		r.source.Store(&source)
+		for at, want := range []kafka.LeaderEpoch{kafka.NoLeaderEpoch, kafka.NoLeaderEpoch, storedEpoch, storedEpoch} {
+			offset := kafka.Offset(at)
+			h, err := record.ParseHeader(r.await(r.request(0, offset)).Batches)
+			if err != nil || h.LeaderEpoch != want {
+				t.Errorf("a read at offset %d has the epoch %d and the error %v, want epoch %d", at, h.LeaderEpoch, err, want)
+			}
+			found, _, err := r.FindTime(t.Context(), kafka.TopicIDPartition{}, r.timeOf(offset), 0, r.end)
+			if err != nil || found.Offset != offset || found.Epoch != want {
+				t.Errorf("a look-up finds %+v and the error %v, want offset %d in epoch %d", found, err, at, want)
 			}
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
 // Source says where a partition's evicted records are listed.
@@ -23,6 +24,8 @@ type Source struct {
 	Manifest archive.Object
 	// Evictable is the partition's Evictable offset, and Uploaded is the offset at which the manifest ends.
 	Evictable, Uploaded kafka.Offset
+	// OwnEpochsFrom is the offset below which the stored leader epochs are those of another cluster.
+	OwnEpochsFrom kafka.Offset
 }
 
 // SourceOf returns the source of a partition according to the metadata. The result has no manifest if the partition is
@@ -32,13 +35,24 @@ func SourceOf(image *meta.Image, id kafka.TopicIDPartition) Source {
 	if t.IsAttached() {
 		a := t.Attached
 		manifest := archive.Object{Name: archive.Name(a.Version, a.Random, archive.KindManifest), Size: a.Size, Sum: a.Sum}
-		return Source{Store: a.Origin.Store, Archive: a.Origin.Archive, Manifest: manifest, Evictable: t.Evictable, Uploaded: t.Evictable}
+		return Source{Store: a.Origin.Store, Archive: a.Origin.Archive, Manifest: manifest, Evictable: t.Evictable, Uploaded: t.Evictable,
+			OwnEpochsFrom: image.OwnEpochsFrom(id)}
 	}
 	m := image.Manifest(id)
 	if t == nil || m == nil || image.Archive() == nil {
 		return Source{}
 	}
-	return Source{Archive: image.Archive().ID, Manifest: archive.ObjectOf(m), Evictable: t.Evictable, Uploaded: m.End}
+	return Source{Archive: image.Archive().ID, Manifest: archive.ObjectOf(m), Evictable: t.Evictable, Uploaded: m.End,
+		OwnEpochsFrom: image.OwnEpochsFrom(id)}
+}
+
+// epochOf returns the leader epoch with which a stored batch is served. A client would take the epoch of another cluster for
+// a truncation. No leader has written a gap that a repair of the archive has made, so gaps have no epoch either.
+func (s *Source) epochOf(h *record.Header) kafka.LeaderEpoch {
+	if h.BaseOffset < s.OwnEpochsFrom || h.IsGap() {
+		return kafka.NoLeaderEpoch
+	}
+	return h.LeaderEpoch
 }
 
 // CacheBytesDefault is the size of the cache unless Options.CacheBytes is set.

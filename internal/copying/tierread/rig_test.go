@@ -25,6 +25,9 @@ import (
 // latency is what the store adds to each call.
 const latency = 50 * time.Millisecond
 
+// storedEpoch is the leader epoch of every stored record.
+const storedEpoch = 7
+
 // store is an object store in memory. It ignores directories, so every partition has the same history.
 type store struct {
 	objects.Store
@@ -134,7 +137,7 @@ func (r *rig) buildChunk(at kafka.Offset, size int, blocks ...string) ([]byte, a
 				b := record.NewBuilder(record.Options{})
 				b.Append(r.timeOf(at), fmt.Append(nil, int64(at)), make([]byte, size))
 				batch, _ = b.Build(nil)
-				record.SetBase(batch, at, 7)
+				record.SetBase(batch, at, storedEpoch)
 			}
 			h, _ := record.ParseHeader(batch)
 			chunk, headers, latest, at = append(chunk, batch...), append(headers, h), max(latest, h.MaxTimestamp), at+1
@@ -207,7 +210,8 @@ func (r *rig) consume(q partition.EvictedRequest) (offsets []kafka.Offset, bytes
 		for rest := got.Batches; len(rest) > 0; {
 			h, err := record.ParseHeader(rest)
 			rest = rest[h.Size():]
-			if err != nil || h.BaseOffset != at || h.LeaderEpoch != kafka.NoLeaderEpoch || h.IsEmpty() && (wasEmpty || len(rest) == 0) {
+			if err != nil || h.BaseOffset != at || (h.LeaderEpoch == storedEpoch) == h.IsEmpty() ||
+				h.IsEmpty() && (wasEmpty || len(rest) == 0) {
 				return offsets, bytes, fmt.Errorf("a read from %d has the batch %+v at offset %d: %v", q.From, h, at, err)
 			}
 			if at, wasEmpty = h.End(), h.IsEmpty(); !wasEmpty {

@@ -108,7 +108,7 @@ func splitBatches(b []byte) (batches []batch, err error) {
 
 // marker returns Committed or Aborted if the batch is a transaction marker, and NoTransaction otherwise.
 func (b *batch) marker() Outcome {
-	if !b.Attributes.Control() || b.Attributes.Compression() != record.None {
+	if !b.Attributes.Control() || b.IsSyntheticMarker() || b.Attributes.Compression() != record.None {
 		return NoTransaction
 	}
 	switch m, ok, err := record.BatchEndTxn(b.bytes); {

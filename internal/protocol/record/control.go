@@ -85,3 +85,16 @@ func AppendEndTxn(dst []byte, id kafka.ProducerID, epoch kafka.ProducerEpoch, ts
 	dst, _ = b.Build(dst) // Without a codec nothing can fail.
 	return dst
 }
+
+// SyntheticMarker returns a batch with a commit marker that only takes up one offset. It has no producer, so it ends no
+// transaction. A broker sends it to a consumer in the place of an empty batch, and never stores it.
+func SyntheticMarker(offset kafka.Offset, epoch kafka.LeaderEpoch) []byte {
+	batch := AppendEndTxn(nil, kafka.NoProducerID, kafka.NoProducerEpoch, kafka.NoTimestamp, EndTxn{Commit: true})
+	SetBase(batch, offset, epoch)
+	return batch
+}
+
+// IsSyntheticMarker reports whether the batch was made by SyntheticMarker. Unlike a gap, it has the transactional flag.
+func (h Header) IsSyntheticMarker() bool {
+	return h.Attributes.Control() && h.Attributes.Transactional() && !h.HasProducer() && !h.IsEmpty()
+}

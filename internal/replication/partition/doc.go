@@ -52,6 +52,7 @@
 //	read.go       reads of consumers, repairs and backups, look-ups, waiting for data
 //	read_follower.go  the leader's answer to a follower's fetch
 //	read_tier.go  reads and look-ups of evicted records
+//	read_tier_epochs.go  where a leader epoch ends among the evicted records, after a forced recovery
 //	replica.go    a follower: what to fetch and what to report
 //	replicate.go  a response or a push: the facts for follower.Decide, and its step
 //	leader_contact.go  a follower that is out of touch sends consumers back

@@ -182,6 +182,7 @@ type Partition struct {
 		reaping   *tombstoneState // nil where compaction has never mattered
 		policy    *sourcePolicy   // nil where it was never a compacted mirror
 		raise     *startRaise     // nil where no leader here has asked to raise a tiered log start
+		searches  *epochSearches  // nil where no leader here has searched the store for the end of an epoch
 		// evictedTimes is nil where no leader here has had evicted records.
 		evictedTimes *EvictedTimes
 		heeded       *groupHold // nil where no group was ever named

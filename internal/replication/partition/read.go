@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/storage/compaction"
@@ -43,9 +44,10 @@ type ConsumerRead struct {
 	Again        bool            // The consumer may have met a wrong checksum in these records, so they are verified first.
 	MayDefer     bool            // The caller can verify the Range itself; see log.Log.ReadDeferred.
 	Consumer     EvictedConsumer // It is set for a Fetch request, which gets evicted records as EvictedParts.
+	SkipsMarkers bool            // The consumer hides control records from its application, so it may get a synthetic marker.
 }
 
-// ConsumerResult adds the records that come from the store. Range.Source is nil for those.
+// ConsumerResult adds the records that come from the store, or a synthetic marker. Range.Source is nil for those.
 type ConsumerResult struct {
 	ReadResult
 	Evicted      []byte        // The batches of Range, which the reader must not modify.
@@ -86,14 +88,44 @@ func checkEpoch(o Offsets, believed kafka.LeaderEpoch, fromFollower bool) kafka.
 }
 
 // ReadForConsumer returns committed batches from the log or the store, and leaves out batches without records.
-func (p *Partition) ReadForConsumer(r ConsumerRead) (result ConsumerResult) {
-	defer func() { p.countRead(result.Code) }()
+func (p *Partition) ReadForConsumer(r ConsumerRead) ConsumerResult {
+	result := p.readLogOrStore(r)
+	if result.Range.Hollow && r.SkipsMarkers {
+		p.replaceWithMarker(&result)
+	}
+	p.countRead(result.Code)
+	return result
+}
+
+// replaceWithMarker replaces a final batch without records by a synthetic marker at its last offset. librdkafka moves its
+// position only for a record or a marker, and so would never reach the end offset.
+//
+// The batch stays if compaction may have removed a tombstone from that offset. A mirror of version 0.7.0 that has the
+// tombstone would take the marker for a divergence.
+func (p *Partition) replaceWithMarker(result *ConsumerResult) {
+	last := result.Range.End - 1
+	if last < p.log.Ledger().Reaped {
+		return
+	}
+	result.Range.Release()
+	result.Evicted, result.Aborted = record.SyntheticMarker(last, p.log.EpochHistoryAt(last)), nil
+	result.Range = log.Range{Length: int64(len(result.Evicted)), Base: last, End: last + 1, Hollow: true}
+}
+
+func (p *Partition) readLogOrStore(r ConsumerRead) ConsumerResult {
 	empty := p.admit(r, inConsumerRange)
+	if empty.Diverging != nil {
+		checked := p.checkDivergenceInStore(r, empty)
+		if checked.Downloading != nil {
+			return checked
+		}
+		empty = checked.ReadResult
+	}
 	if empty.Code != kafka.ErrNone || empty.Diverging != nil {
 		return ConsumerResult{ReadResult: empty}
 	}
 	if r.From >= empty.Offsets.LocalStart {
-		result = p.readLocal(r, empty)
+		result := p.readLocal(r, empty)
 		if result.Code != kafka.ErrOffsetOutOfRange {
 			return result
 		}
@@ -402,7 +434,7 @@ func (p *Partition) lookUpLocal(ts kafka.Timestamp, believed kafka.LeaderEpoch, 
 }
 
 // EndOfEpoch answers OffsetForLeaderEpoch (KIP-101, KIP-279): the largest epoch
-// at or below epoch, and where it ends.
+// at or below epoch, and where it ends. If IsLowerBound is true of the answer, EndOfEpochInStore may find a later end.
 func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kafka.ErrorCode) {
 	o := p.Offsets()
 	if code := checkEpoch(o, believed, false); code != kafka.ErrNone {

@@ -15,7 +15,7 @@ type EvictedRecords interface {
 	Read(EvictedRequest) EvictedResult
 	// FindTime returns the first record in [from, to) whose timestamp is at least ts. For kafka.TimestampMax, it returns
 	// the first record with the largest timestamp. It waits for the store.
-	FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (log.TimestampOffset, bool, error)
+	FindTime(ctx context.Context, id kafka.TopicIDPartition, ts kafka.Timestamp, from, to kafka.Offset) (OffsetAt, bool, error)
 	// UploadedEnd returns the offset after the last one that the store has, or 0. It never waits.
 	UploadedEnd(kafka.TopicIDPartition) kafka.Offset
 }
@@ -51,8 +51,9 @@ type EvictedRequest struct {
 
 // EvictedResult is the answer to an EvictedRequest.
 type EvictedResult struct {
-	// Batches are verified batches with leader epoch -1 and the contiguous offsets [Base, End). The first one has a
-	// record at or above From, and no record lies between From and Base. The caller must not modify the bytes.
+	// Batches are verified batches with the contiguous offsets [Base, End). The first one has a record at or above From,
+	// and no record lies between From and Base. The caller must not modify the bytes. The leader epoch is -1 in an empty
+	// batch, in a gap, and in records that another cluster has written.
 	Batches []byte
 	// Parts replaces Batches if the request has a Consumer. The caller releases them.
 	Parts []EvictedPart
@@ -195,7 +196,7 @@ func (p *Partition) LookUpInStore(ctx context.Context, ts kafka.Timestamp, belie
 	case !found || ts == kafka.TimestampMax && isLocal && local.Timestamp > at.Timestamp:
 		return local, isLocal, localErr
 	}
-	return OffsetAt{Timestamp: at.Timestamp, Offset: at.Offset, Epoch: kafka.NoLeaderEpoch}, true, nil
+	return at, true, nil
 }
 
 // lookUpUploaded answers kafka.TimestampLatestTiered and kafka.TimestampEarliestPending. As in Kafka, neither has an
@@ -214,9 +215,10 @@ func (p *Partition) lookUpUploaded(ts kafka.Timestamp, o Offsets) (OffsetAt, boo
 	return p.offsetWithoutTime(end, o), true
 }
 
-// offsetWithoutTime returns an offset with its leader epoch, which is -1 for an evicted record as in a fetch.
+// offsetWithoutTime returns an offset with its leader epoch. It does not wait for the store, so the epoch of an evicted
+// offset is -1 if the log's epoch history does not reach back to it.
 func (p *Partition) offsetWithoutTime(offset kafka.Offset, o Offsets) OffsetAt {
-	at := OffsetAt{Timestamp: kafka.NoTimestamp, Offset: offset, Epoch: kafka.NoLeaderEpoch}
+	at := OffsetAt{Timestamp: kafka.NoTimestamp, Offset: offset, Epoch: p.log.EpochHistoryAt(offset)}
 	if offset >= o.LocalStart {
 		at.Epoch = p.log.EpochAt(offset, o.Epoch)
 	}

@@ -9,14 +9,13 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/replication/purgatory"
-	"holdfast/internal/storage/log"
 )
 
 // fakeEvicted answers every read and every look-up as the test says.
 type fakeEvicted struct {
 	result partition.EvictedResult
 	asked  partition.EvictedRequest
-	found  *log.TimestampOffset
+	found  *partition.OffsetAt
 }
 
 func (f *fakeEvicted) Read(r partition.EvictedRequest) partition.EvictedResult {
@@ -24,10 +23,10 @@ func (f *fakeEvicted) Read(r partition.EvictedRequest) partition.EvictedResult {
 	return f.result
 }
 
-func (f *fakeEvicted) FindTime(context.Context, kafka.TopicIDPartition, kafka.Timestamp, kafka.Offset, kafka.Offset) (log.TimestampOffset,
+func (f *fakeEvicted) FindTime(context.Context, kafka.TopicIDPartition, kafka.Timestamp, kafka.Offset, kafka.Offset) (partition.OffsetAt,
 	bool, error) {
 	if f.found == nil {
-		return log.TimestampOffset{}, false, f.result.Err
+		return partition.OffsetAt{}, false, f.result.Err
 	}
 	return *f.found, true, nil
 }
@@ -107,24 +106,48 @@ func TestReadEvicted_PassesEmptyOffsets(t *testing.T) {
 	}
 }
 
+func TestReadEvicted_EndsWithAMarkerUnlessATombstoneWasThere(t *testing.T) {
+	c, store := withEvicted(t, 4)
+	store.result = partition.EvictedResult{End: 4}
+	read := func() (record.Header, []byte) {
+		r := c.leader.ReadForConsumer(partition.ConsumerRead{SkipsMarkers: true, Committed: true, ReadRequest: partition.ReadRequest{
+			From: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch}})
+		h, err := record.ParseHeader(r.Evicted)
+		c.must(errors.Join(err, record.Verify(r.Evicted)))
+		return h, r.Evicted
+	}
+	c.leader.reap(3)
+	h, batch := read()
+	if !h.IsSyntheticMarker() || h.IsGap() || h.BaseOffset != 3 || h.End() != 4 || h.LeaderEpoch != c.epoch {
+		t.Errorf("the last batch is %+v, want a synthetic marker at offset 3 in epoch %d", h, c.epoch)
+	}
+	if marker, ok, err := record.BatchEndTxn(batch); !ok || !marker.Commit {
+		t.Errorf("the batch has the marker %+v and the error %v, want a commit", marker, err)
+	}
+	c.leader.reap(4)
+	if h, _ := read(); !h.IsFiller() {
+		t.Errorf("where a tombstone was removed, the last batch is %+v, want an empty one", h)
+	}
+}
+
 func TestLookUp_CoversBothTiers(t *testing.T) {
 	c, store := withEvicted(t, 3)
 	for ts, want := range map[kafka.Timestamp]kafka.Offset{kafka.TimestampEarliest: 1, kafka.TimestampEarliestLocal: 3,
 		kafka.TimestampLatestTiered: 3, kafka.TimestampEarliestPending: 4} {
 		at, found, err := c.leader.LookUp(ts, kafka.NoLeaderEpoch, false)
-		if !found || err != nil || at.Offset != want || (at.Epoch == kafka.NoLeaderEpoch) != (want < 3) {
-			t.Errorf("timestamp %d is at %+v, %v, %v; want offset %d", ts, at, found, err, want)
+		if !found || err != nil || at.Offset != want || at.Epoch != c.epoch {
+			t.Errorf("timestamp %d is at %+v, %v, %v; want offset %d in epoch %d", ts, at, found, err, want, c.epoch)
 		}
 	}
 	for _, x := range []struct {
 		ts      kafka.Timestamp
-		evicted *log.TimestampOffset
+		evicted *partition.OffsetAt
 		want    kafka.Offset
 	}{
 		{500, nil, 3},
-		{500, &log.TimestampOffset{Timestamp: 600, Offset: 2}, 2},
-		{kafka.TimestampMax, &log.TimestampOffset{Timestamp: 999, Offset: 2}, 3},
-		{kafka.TimestampMax, &log.TimestampOffset{Timestamp: 1000, Offset: 2}, 2},
+		{500, &partition.OffsetAt{Timestamp: 600, Offset: 2}, 2},
+		{kafka.TimestampMax, &partition.OffsetAt{Timestamp: 999, Offset: 2}, 3},
+		{kafka.TimestampMax, &partition.OffsetAt{Timestamp: 1000, Offset: 2}, 2},
 	} {
 		if _, _, err := c.leader.LookUp(x.ts, kafka.NoLeaderEpoch, false); !errors.Is(err, partition.ErrEvicted) {
 			t.Errorf("timestamp %d is answered without the store: %v", x.ts, err)
@@ -154,7 +177,7 @@ func TestEndOfEpoch_RemembersACutBelowTheLocalStart(t *testing.T) {
 	}
 	a.flush()
 	a.trim(7)
-	a.SetEvicted(partition.Tier{Exists: true, Evictable: 7}, &fakeEvicted{})
+	a.SetEvicted(partition.Tier{Exists: true, Evictable: 7}, &fakeEvicted{result: partition.EvictedResult{End: 7}})
 	if end, _ := a.EndOfEpoch(old, kafka.NoLeaderEpoch); end.End != 4 {
 		t.Errorf("the epoch before the cut ends at %d", end.End)
 	}

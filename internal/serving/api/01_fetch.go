@@ -33,8 +33,9 @@ package api
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
 //     the last of them, and waits for that as for an empty reply. With version 4 and read_uncommitted it gets none.
-//   - Evicted records have leader epoch -1, and no aborted record is among them. A reply has fewer of them when
-//     memory is short.
+//     From version 11 on, it gets a commit marker without a producer at that batch's last offset instead.
+//   - The records of an attached restore point have leader epoch -1.
+//   - No aborted record is among the evicted records. A reply has fewer of them when memory is short.
 //   - A fetch that has nothing to return but awaits a download ignores fetch.min.bytes=0, may exceed its maximum wait, and
 //     then gets KAFKA_STORAGE_ERROR instead of an empty reply (fetch_evicted.go).
 //   - A request waits for at most 5 minutes.

@@ -14,8 +14,10 @@ package api
 //     before 1.6 ask in it where a partition begins. It returns the offset of
 //     version 1, and the log start if more than one is wanted, not the first
 //     offsets of segments.
-//   - An evicted record has leader epoch -1. A look-up that the store does not answer
-//     in time gets KAFKA_STORAGE_ERROR, where Kafka answers REQUEST_TIMED_OUT.
+//   - A record of an attached restore point has leader epoch -1. So has an evicted earliest
+//     offset whose epoch the log has forgotten, because that look-up does not read the store.
+//   - A look-up that the store does not answer in time gets KAFKA_STORAGE_ERROR, where
+//     Kafka answers REQUEST_TIMED_OUT.
 
 import (
 	"context"

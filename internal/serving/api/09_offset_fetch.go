@@ -14,6 +14,7 @@ package api
 //     its answer the group gets COORDINATOR_LOAD_IN_PROGRESS.
 //   - A broker that the metadata names as the coordinator answers COORDINATOR_LOAD_IN_PROGRESS, also before its log is open.
 //   - An offset in a deleted topic that can come back is told while no topic has the name: see guardKept.
+//   - An offset among the records of an attached restore point has leader epoch -1, as those records have.
 
 import (
 	"context"
@@ -152,6 +153,7 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o groups
 	out.Unstarted = slices.DeleteFunc(out.Unstarted, func(t wire.OffsetFetchResponseGroupUnstarted) bool {
 		return !a.sees(r.Conn, wire.KeyOffsetFetch, "Topics", t.Topic)
 	})
+	clearForeignEpochs(a.o.Quorum.Image(), out.Topics)
 	if q.Topics != nil {
 		guardKept(a.o.Quorum.Image(), out.Topics, r.Header.Version)
 	}
@@ -181,6 +183,20 @@ func (a *API) fetchedGroup(r *Request, q *wire.OffsetFetchRequestGroup, o groups
 	}
 	out.Topics = seen
 	return out
+}
+
+// clearForeignEpochs removes the leader epoch from offsets at which a fetch returns records without one. franz-go orders
+// positions by epoch first, and would commit none of those records after it has fetched an offset with an epoch.
+func clearForeignEpochs(image *meta.Image, topics []wire.OffsetFetchResponseGroupTopic) {
+	for _, t := range topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
+			if p.LeaderEpoch >= 0 && p.Offset >= 0 && kafka.Offset(p.Offset) < image.OwnEpochsFrom(id) {
+				p.LeaderEpoch = int32(kafka.NoLeaderEpoch)
+			}
+		}
+	}
 }
 
 // guardKept keeps the offsets of deleted topics from counting in a new topic of that name. They get a leader epoch below those of

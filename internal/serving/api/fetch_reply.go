@@ -111,6 +111,10 @@ func (f *fetching) committed() bool { return f.q.IsolationLevel == 1 && !f.reade
 // batches and no record. It had better stay behind its last record, below the high watermark.
 func (f *fetching) failsWithoutRecord() bool { return f.request.Header.Version == 4 && !f.committed() }
 
+// skipsMarkers reports whether the consumer is known to hide control records. The Reader of kafka-go, which sends version 10
+// at most, and old versions of kafka-python deliver them as messages.
+func (f *fetching) skipsMarkers() bool { return f.request.Header.Version >= 11 }
+
 // visible is how far a consumer may read.
 func (f *fetching) visible(o partition.Offsets) kafka.Offset {
 	if f.committed() {
@@ -175,7 +179,7 @@ func (f *fetching) read(b *building, part *partition.Partition, w session.Want, 
 			FromFollower: f.fromFollower()})
 	default:
 		got := part.ReadForConsumer(partition.ConsumerRead{ReadRequest: r, Committed: f.committed(), FromFollower: f.fromFollower(),
-			AwaitsNew: true, Again: again, MayDefer: true, Consumer: f.evicted})
+			AwaitsNew: true, Again: again, MayDefer: true, Consumer: f.evicted, SkipsMarkers: f.skipsMarkers()})
 		out.ReadResult, out.evicted, out.evictedParts = got.ReadResult, got.Evicted, got.EvictedParts
 		if got.Downloading != nil {
 			f.downloads = append(f.downloads, got.Downloading)
@@ -354,7 +358,7 @@ func (b *building) records(res *answered, sealed bool) {
 		b.i32(int32(n))
 	}
 	if res.Range.Source == nil {
-		b.reply.Append(res.evicted) // At most one empty batch.
+		b.reply.Append(res.evicted) // At most one empty batch or marker.
 		for _, part := range res.evictedParts {
 			b.reply.placeEvicted(part)
 			b.hasEvicted = true

@@ -24,6 +24,15 @@ func (l *Log) EpochHistoryFloor(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch, kaf
 	return l.mu.epochHistory.Floor(epoch, l.mu.end)
 }
 
+// EpochHistoryAt returns the leader epoch in which an offset below the log end was appended, or kafka.NoLeaderEpoch if the
+// history does not reach back to it.
+func (l *Log) EpochHistoryAt(offset kafka.Offset) kafka.LeaderEpoch {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	epoch, _ := l.mu.epochHistory.At(offset)
+	return epoch
+}
+
 // HasEpochAt reports whether the history reaches back to an offset.
 func (l *Log) HasEpochAt(offset kafka.Offset) bool {
 	l.mu.Lock()

@@ -83,7 +83,7 @@ func TestTiering_ConsumersReadEvictedRecordsAndPassAbortedOnes(t *testing.T) {
 				t.Errorf("a fetch at offset 0 gets %s", got)
 			}
 		}
-		if got := v.FetchBatches(v.Admin, 9, false); got != "[9,12):0 waited" {
+		if got := v.FetchBatches(v.Admin, 9, false); got != "[11,12):marker waited" {
 			t.Errorf("a fetch behind the last record gets %s", got)
 		}
 		if got := v.Records("orders"); len(want) != 2 || !slices.Equal(got, want) {

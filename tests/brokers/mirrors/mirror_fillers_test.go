@@ -68,7 +68,7 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 		transact(s, p, "..ab.c..")
 		want := func(when string) {
 			for from, want := range map[int64]string{
-				0: "[4,5):1 [5,6):0 [6,7):1", 7: "[10,11):1", 11: "[14,16):0 waited", 15: "[14,16):0 waited", 16: "waited",
+				0: "[4,5):1 [5,6):0 [6,7):1", 7: "[10,11):1", 11: "[15,16):marker waited", 15: "[15,16):marker waited", 16: "waited",
 			} {
 				for _, session := range []bool{false, true} {
 					if got := s.Target.FetchBatches(s.Target.Admin, from, session); got != want {
@@ -84,6 +84,16 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 		defer old.Close()
 		if got := s.Target.FetchBatches(old, 7, false) + ", " + s.Target.FetchBatches(old, 11, false); got != "[10,11):1, waited" {
 			t.Errorf("with version 4: %q", got)
+		}
+		versions = kversion.Stable()
+		versions.SetMaxKeyVersion(int16(kmsg.Fetch), 10)
+		showsMarkers := s.Target.Client(kgo.MaxVersions(versions))
+		defer showsMarkers.Close()
+		if got, want := s.Target.FetchBatches(showsMarkers, 11, false), "[14,16):0 waited"; got != want {
+			t.Errorf("with version 10: %q, want %q", got, want)
+		}
+		if got, want := s.Target.CommittedBelow("orders", 16), []string{"a", "b", "c"}; !slices.Equal(got, want) {
+			t.Errorf("a consumer that follows records and markers to the end reads %q, want %q", got, want)
 		}
 		wantScanned(s.Target, 4, 6, 10)
 
@@ -110,6 +120,33 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 		defer func() { <-written }()
 		if got := s.Target.FetchBatches(s.Target.Admin, 11, false); got != "[16,17):1" {
 			t.Errorf("a fetch that waits behind fillers gets %q", got)
+		}
+	})
+}
+
+// The source is itself a promoted mirror, and sends a synthetic marker for the end of its log.
+func TestMirror_OfAMirrorStoresNoSyntheticMarker(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s := fixture.NewSites(t, 1, 1)
+		s.Source.Settings = append(s.Source.Settings, brokertest.Setting("super.users", "User:ANONYMOUS"),
+			brokertest.Setting("mirror.link."+fixture.LinkName+".bootstrap.servers", s.Target.Addresses()))
+		s.Source.Start()
+		s.Target.Start()
+		s.Topic("orders", 1)
+		s.Mirror("orders")
+		transact(s, s.Source.Producer("shop"), "a.")
+		if err := s.Promote(mirrorcall.Promotion{}); err != nil {
+			t.Fatal(err)
+		}
+		s.MustAdmin(kadm.NewClient(s.Source.Admin).DeleteTopic(t.Context(), "orders"))
+		back := fixture.Sites{T: t, Target: s.Source, Source: s.Target}
+		back.Mirror("orders")
+		back.AwaitEnd("orders", 4)
+		back.RestartTarget() // The mirror compares its end with the source again.
+		wantEqual(back, "orders", 1)
+		wantScanned(back.Target, 0)
+		if got, want := back.Target.FetchBatches(back.Target.Admin, 1, false), "[3,4):marker waited"; got != want {
+			t.Errorf("after the last record, a fetch gets %q, want %q", got, want)
 		}
 	})
 }
