@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 )
 
@@ -196,7 +195,6 @@ func TestFetch_UnreadRepliesStopNobodyAndKeepTheirRecords(t *testing.T) {
 				reply := c.fetch()
 				time.Sleep(25 * time.Second)
 				want, _ := r.buildChunk(kafka.Offset(i), 20_000, "r")
-				record.SetBase(want, kafka.Offset(i), kafka.NoLeaderEpoch)
 				if got := c.receive(reply); len(got) < 20_000 || !bytes.HasPrefix(want, got) {
 					t.Errorf("the reply at offset %d has wrong bytes", i)
 				}
@@ -223,7 +221,6 @@ func TestFetch_ADisplacedReplyOutlastsOnlyAShortOutage(t *testing.T) {
 			t.Error("the reply has outlasted an outage of 15 s")
 		}
 		want, _ := r.buildChunk(0, 20_000, "r")
-		record.SetBase(want, 0, kafka.NoLeaderEpoch)
 		if err := part.CopyTo(got, 0); err != nil || !bytes.HasPrefix(want, got) {
 			t.Errorf("after the last 5 s of the outage, the reply has wrong bytes or the error %v", err)
 		}
