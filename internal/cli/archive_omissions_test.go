@@ -83,6 +83,42 @@ func TestArchive_AGroupRestoreNamesTheOffsetsThatThePointLacks(t *testing.T) {
 	a.archive("restore --group billing -y").want(t, 0)
 }
 
+func TestArchive_AGroupRestoreBeginsAtTheStartOfAnAddedPartition(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("group seek billing --topic orders --to 4 --yes").want(t, 0)
+	a.point()
+	a.run("group delete billing --yes").want(t, 0)
+	a.run("topic add-partitions orders -n 2").want(t, 0)
+	a.produce("orders -p 1", numbered(0, 10)).want(t, 0)
+	a.produce("orders -p 2", numbered(0, 10)).want(t, 0)
+	a.run("topic trim orders -p 1 -o 3 -y").want(t, 0)
+	a.run("group seek billing --topic orders -p 2 --to 7 --yes").want(t, 0)
+
+	a.archive("restore --group billing -y").want(t, 11, "in 2 partitions.", "keeps its current offsets")
+	got, err := a.Admin.FetchOffsets(t.Context(), "billing")
+	for partition, want := range []int64{4, 3, 7} {
+		if x, has := got.Lookup("orders", int32(partition)); err != nil || !has || x.At != want {
+			t.Errorf("offset in orders-%d = %+v, %v, want %d", partition, x, err, want)
+		}
+	}
+}
+
+func TestArchive_AGroupRestoreStopsWhereAnOlderCopyHasItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create short -p 1").want(t, 0)
+	a.produce("short", numbered(0, 3)).want(t, 0)
+	older := a.point()
+	a.produce("short", numbered(3, 8)).want(t, 0)
+	a.run("group seek billing --topic short --to 6 --yes").want(t, 0)
+	newer := a.point()
+	a.run("topic delete short -y").want(t, 0)
+	a.archive("restore --topic short -y --point "+older.Point).want(t, 0)
+	a.produce("short", numbered(100, 110)).want(t, 0)
+	a.archive("restore --group billing -y -O json --point "+newer.Point).want(t, 0, `"to": 3`, "other records here from offset 3 on")
+}
+
 func TestArchive_SkipExistingNamesACopyThatIsOlderThanThePoint(t *testing.T) {
 	t.Parallel()
 	old := startArchived(t)

@@ -61,3 +61,47 @@ func TestMirror_AGroupMovesBackToTheStartOfAPartitionWithoutItsOffset(t *testing
 	s.new.mirror("move-back old --topics t -y --source-brokers "+s.old.Addresses[0]).want(t, 0, "group late has no offset here for t-1")
 	s.old.run("group seek late --topic t -p 1 --to end --dry-run -O json").want(t, 0, `"from": 3`)
 }
+
+func TestMirror_AGroupOfAMirrorBeginsAtTheStartOfAPartitionWithoutItsOffset(t *testing.T) {
+	t.Parallel()
+	for name, steps := range map[string][]string{
+		"forced promotion": {"mirror promote old --force -y"},
+		"new copy":         {"topic delete t -y", "mirror create old --topics t -y"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startGrown(t)
+			s.new.mirror("create old --topics t -y").want(t, 0)
+			s.new.mirror("promote old --idle 0s --dry-run").want(t, 0) // waits for the copy
+			s.new.run("group seek g --topic t -p 0 --to 5 -y").want(t, 0)
+			for _, step := range steps {
+				s.new.run(step).want(t, 0)
+			}
+			s.new.mirror("promote old --idle 0s --dry-run").want(t, 0)
+			wantGrownPartition(s.new)
+		})
+	}
+}
+
+func TestMirror_AStandbyKeepsAnOffsetThatTheSourceHasLost(t *testing.T) {
+	t.Parallel()
+	s := startGrown(t)
+	s.new.mirror("standby old --topics t -y").want(t, 0)
+	s.old.run("group seek g --topic t -p 1 --to 8 -y").want(t, 0)
+	s.new.mirror("promote old --idle 0s --dry-run").want(t, 0) // waits for a sync round
+	s.old.run("group delete g -y").want(t, 0)
+	s.old.run("group seek g --topic t -p 0 --to 5 -y").want(t, 0)
+	s.new.mirror("promote old --idle 0s -y").want(t, 0, "t-1", "or from an offset that was copied earlier")
+	s.new.run("group seek g --topic t -p 1 --to end --dry-run -O json").want(t, 0, `"from": 8`)
+}
+
+func TestMirror_AGroupIsMigratedToTheStartOfATrimmedTopic(t *testing.T) {
+	t.Parallel()
+	s := startGrown(t)
+	s.new.mirror("create old --topics t -y").want(t, 0)
+	s.new.mirror("promote old --idle 0s -y").want(t, 0)
+	s.old.run("group seek late --topic t -p 1 --to 4 -y").want(t, 0)
+	s.new.run("topic trim t -p 1 -o 6 -y").want(t, 0)
+	s.new.mirror("move-group late --link old -y").want(t, 0, "offset 4 is raised to 6")
+	s.new.run("group seek late --topic t -p 1 --to end --dry-run -O json").want(t, 0, `"from": 6`)
+}

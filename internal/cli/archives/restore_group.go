@@ -13,13 +13,17 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
 )
 
 // groupResult is the JSON or YAML output of `archive restore --group`.
@@ -148,9 +152,8 @@ func (r *groupResult) warnOfKeptOffsets(current, restored plan.Offsets) {
 func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset plan.OffsetReset, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
-	wanted, saved, isShare := plan.Offsets{}, map[string]map[int32]archivecall.PlannedOffset{}, false
+	wanted, saved, isShare := plan.Offsets{}, map[string]map[int32]mirrorsource.Commit{}, false
 	for _, x := range r.GroupOffsets {
-		display.Put(wanted, x.Topic, int32(x.Partition), int64(x.Offset))
 		display.Put(saved, x.Topic, int32(x.Partition), x)
 		isShare = x.Share
 	}
@@ -168,14 +171,31 @@ func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset pl
 		return reset, failure.WithFix(fmt.Errorf("group %s is a share group here, and a consumer group in the restore point", name),
 			"Delete the share group first, with `%s`.", shell.Holdfast("group delete", r.Group))
 	}
-	r.warnOfKeptOffsets(plan.Shifted(state.Committed, 0), wanted)
+	starts, err := state.At(ctx, adm, position.Point{Kind: position.PointStart}, slices.Sorted(maps.Keys(saved)))
+	if err != nil {
+		return reset, err
+	}
+	current := plan.Shifted(state.Committed, 0)
+	for _, x := range resume.WithMissing(r.GroupOffsets, func(topic string) int { return len(starts[topic]) }) {
+		number := int32(x.Partition)
+		// The broker has compared the logs, and PlanReset knows their ends.
+		f := resume.Facts{Offset: x.Offset, Current: resume.None, Start: kafka.Offset(starts[x.Topic][number]), End: resume.Unbounded,
+			SharedBelow: resume.Unbounded, MayLower: true}
+		if offset, has := current[x.Topic][number]; has {
+			f.Current = kafka.Offset(offset)
+		}
+		if step := resume.Decide(f); step.To != resume.None {
+			display.Put(wanted, x.Topic, number, int64(step.To))
+		}
+	}
+	r.warnOfKeptOffsets(current, wanted)
 	reset, err = state.PlanReset(ctx, adm, wanted, nil)
 	for i, s := range reset.Steps {
-		x := saved[s.Topic][s.Partition]
+		x, isSaved := saved[s.Topic][s.Partition]
 		reset.Steps[i].Metadata = x.Metadata
 		r.Resets = append(r.Resets, offsetRow{Topic: s.Topic, Partition: s.Partition, From: s.From, To: s.To, Again: s.Again,
 			Skipped: s.Skipped})
-		if s.To != int64(x.Offset) && len(r.Warnings) < archivecall.ItemsMax {
+		if isSaved && s.To != int64(x.Offset) && len(r.Warnings) < archivecall.ItemsMax {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("the group was at offset %d in %s-%d, which is outside the log; it gets offset %d",
 				x.Offset, s.Topic, s.Partition, s.To))
 		}

@@ -288,6 +288,10 @@ func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 			p.Line("group %s: %s-%d: offset %d becomes %d, because the source may have other records than the group has read here",
 				m.Group, x.Topic, x.Partition, x.Here, x.There)
 		}
+		if raised := slices.DeleteFunc(m.Due(), func(x failback.Offset) bool { return x.There <= x.Here }); len(raised) > 0 {
+			p.Line("group %s begins at the start of the log, because the source has deleted records that it has not read: %s", m.Group,
+				groupOffsetsText(raised))
+		}
 		if len(m.Further) > 0 {
 			p.Line("group %s has gone on at the source, and stays there: %s", m.Group, groupOffsetsText(m.Further))
 		}
@@ -304,7 +308,7 @@ func writeFailbackGroups(p *page, plan failbacksteps.Plan, wide bool) {
 			if m.Share {
 				noun = "job"
 			}
-			p.Line("group %s has no offset here for %s, and gets every %s that the source has there",
+			p.Line("group %s has no offset here for %s that the source can use, and gets every %s that the source has there",
 				m.Group, display.SomeNames(places), noun)
 		}
 		if len(m.Subscribed) > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -353,22 +354,13 @@ type Plan struct {
 	GroupsSkipped int `json:"groups_left,omitzero"`
 	// GroupOffsets holds the committed offsets of Choice.Group in the topics that this cluster has. The caller commits
 	// them.
-	GroupOffsets []PlannedOffset `json:"group_offsets,omitzero"`
+	GroupOffsets []mirrorsource.Commit `json:"group_offsets,omitzero"`
 	// Schemas is nil if the restore point has no schema registry, or if schemas are skipped.
 	Schemas *PlannedSchemas `json:"schemas,omitzero"`
 
 	Warnings []string `json:"warnings,omitzero"`
 	// Obstacles are the reasons why the restore cannot start. Each text says what to do.
 	Obstacles []string `json:"obstacles,omitzero"`
-}
-
-// PlannedOffset is a group's committed offset in a restore point. Topic is the topic's name in this cluster.
-type PlannedOffset struct {
-	Topic     string               `json:"topic"`
-	Partition kafka.PartitionIndex `json:"partition"`
-	Offset    kafka.Offset         `json:"offset"`
-	Metadata  string               `json:"metadata,omitzero"`
-	Share     bool                 `json:"share,omitzero"` // Share is true if Offset is the start offset of a share-partition.
 }
 
 // PlannedSchemas counts the schema ids in a restore point, and the ids and subjects that the restore adds to this

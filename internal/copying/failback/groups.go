@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -33,9 +34,8 @@ type Groups struct {
 	// Shared holds the end offsets at the promotion, for the promoted topics that stay or fail back. Below these
 	// offsets, both clusters have the same records at the same offsets.
 	Shared mirrorsource.Offsets
-	// Safe holds the highest offset that a group may get at the source, for partitions that do not fail back. From
-	// that offset on, the source may have other records.
-	Safe map[kafka.TopicPartition]kafka.Offset
+	// Safe holds the source's logs of the partitions that do not fail back.
+	Safe map[kafka.TopicPartition]SafeRange
 	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
 	GroupDigests map[string][]uint64
 	// Added holds the partitions that were added to the topics that fail back since their promotion.
@@ -44,6 +44,9 @@ type Groups struct {
 	// back.
 	Named []string
 }
+
+// SafeRange holds the offsets that a group may get in a source partition: from the log start to where the logs may differ.
+type SafeRange struct{ Start, SharedBelow kafka.Offset }
 
 // GroupReset holds the offsets that a failback commits for one group at the source.
 type GroupReset struct {
@@ -105,7 +108,7 @@ type GroupPlan struct {
 // named. It is unknown which group's application writes to a topic. So if no group is named, every other group
 // without members also gets its offsets in mirrored topics raised at the source.
 func (g Groups) Choose() (c GroupPlan) {
-	here, there := byName(g.Here), byName(g.There)
+	here, there := mirrorsource.ByName(g.Here), mirrorsource.ByName(g.There)
 	names := slices.Concat(slices.Collect(maps.Keys(here)), slices.Collect(maps.Keys(there)), g.Named)
 	ofBound, ofOthers := map[string][]uint64{}, map[string][]uint64{}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
@@ -159,7 +162,7 @@ func (g Groups) isMatched(c mirrorsource.Commit) bool { return g.Topics[c.Topic]
 // hashes are stored in the metadata, so their format must never change.
 func offsetDigests(x mirrorsource.Group) map[string]uint64 {
 	texts, marks := map[string][]byte{}, map[string]uint64{}
-	for _, c := range slices.SortedFunc(slices.Values(x.Commits), byPartition) {
+	for _, c := range slices.SortedFunc(slices.Values(x.Commits), mirrorsource.ByPartition) {
 		texts[c.Topic] = binary.AppendVarint(binary.AppendVarint(texts[c.Topic], int64(c.Partition)), int64(c.Offset))
 	}
 	for topic, text := range texts {
@@ -172,31 +175,15 @@ func offsetDigests(x mirrorsource.Group) map[string]uint64 {
 // addDigests adds a group's offset digests to `into` for each topic in which the group is not ahead at the source,
 // or whose stored digest still matches.
 func (g Groups) addDigests(into map[string][]uint64, here, there mirrorsource.Group) {
-	was, isFurther := offsetsOf(there), map[string]bool{}
+	isFurther := map[string]bool{}
 	for _, c := range here.Commits {
-		isFurther[c.Topic] = isFurther[c.Topic] || was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}] > c.Offset
+		isFurther[c.Topic] = isFurther[c.Topic] || there.OffsetAt(c.Topic, c.Partition) > c.Offset
 	}
 	for topic, mark := range offsetDigests(here) {
 		if !isFurther[topic] || slices.Contains(g.GroupDigests[topic], mark) {
 			into[topic] = append(into[topic], mark)
 		}
 	}
-}
-
-func offsetsOf(x mirrorsource.Group) map[kafka.TopicPartition]kafka.Offset {
-	all := map[kafka.TopicPartition]kafka.Offset{}
-	for _, c := range x.Commits {
-		all[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = c.Offset
-	}
-	return all
-}
-
-func byName(groups []mirrorsource.Group) map[string]mirrorsource.Group {
-	all := map[string]mirrorsource.Group{}
-	for _, g := range groups {
-		all[g.Name] = g
-	}
-	return all
 }
 
 func (g Groups) readsFailbackTopic(x mirrorsource.Group) bool {
@@ -221,68 +208,55 @@ func unknown(x mirrorsource.Group) *mirrorsource.Error {
 // isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
 // has the records.
 func (g Groups) resetOf(name string, here, there mirrorsource.Group, isBound bool) GroupReset {
-	m, was, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), offsetDigests(here)
-	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPartition) {
-		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: kafka.NoOffset, Metadata: c.Metadata}
-		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
-			x.Was = offset
-		}
+	m, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetDigests(here)
+	for _, c := range slices.SortedFunc(slices.Values(here.Commits), mirrorsource.ByPartition) {
+		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: there.OffsetAt(c.Topic, c.Partition),
+			Metadata: c.Metadata}
 		state, shared := g.Topics[c.Topic], g.Shared.Of(c.Topic, c.Partition)
 		if state == Stays {
 			m.Left = append(m.Left, c.Topic)
 		}
 		hasGoneOn := state == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
-		switch {
+		f := resume.Facts{Offset: x.Here, Current: x.Was, End: resume.Unbounded, SharedBelow: resume.Unbounded, MayLower: !hasGoneOn}
+		if state == Stays {
+			f.End, f.MayLower = shared, !hasGoneOn && x.Here < min(x.Was, shared)
+		}
+		if safe, has := g.Safe[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
+			f.Start, f.SharedBelow = safe.Start, safe.SharedBelow
+		}
+		switch step := resume.Decide(f); {
 		case state == Differs:
 			m.Unmatched = append(m.Unmatched, c.Topic)
 		case state == FailedBack:
 		case hasGoneOn && x.Here < x.Was:
 			m.Further = append(m.Further, x)
-		case state == FailsBack, state == Stays && isBound && x.Here < min(x.Was, shared):
+		case state == FailsBack: // The caller translates the offset, and only then is it known whether it differs.
 			m.Offsets = append(m.Offsets, x)
-		case state == Stays:
-			if x.There = min(x.Here, shared); isBound && x.There > x.Was {
-				g.raise(&m, x)
+		case state == Stays && !isBound:
+		case step.Action == resume.Commit:
+			x.There = step.To
+			m.Offsets = append(m.Offsets, x)
+			if step.Why == resume.Diverged {
+				m.Unverified = append(m.Unverified, x)
 			}
-		case x.Here > x.Was:
-			g.raise(&m, x)
+		case x.Was < min(x.Here, f.End): // The group is further here, but only in records that the source may not have.
+			x.There = x.Was
+			m.Unverified = append(m.Unverified, x)
 		}
 	}
 	m.Left, m.Unmatched = slices.Compact(m.Left), slices.Compact(m.Unmatched)
 	if isBound || len(m.Offsets) > 0 {
 		m.Subscribed = missingSubscriptions(here, there, m.Offsets)
 	}
-	m.Starts = g.startsInAdded(here, there)
-	return m
-}
-
-// startsInAdded returns offset 0 for each added partition of a consumer group's topics in which the group has no
-// offset. With auto.offset.reset=latest, the group would skip the records that the failback writes there.
-func (g Groups) startsInAdded(here, there mirrorsource.Group) (starts []Offset) {
-	if len(g.Added) == 0 || here.IsShare() || there.IsShare() {
-		return nil
-	}
-	has, reads := offsetsOf(here), map[string]bool{}
-	maps.Copy(has, offsetsOf(there))
-	for at := range has {
-		reads[at.Topic] = true
-	}
+	// The source gets the added partitions only during the failback, so their logs start at 0.
+	both := mirrorsource.Group{Commits: slices.Concat(here.Commits, there.Commits)}
 	for _, at := range g.Added {
-		if _, hasOffset := has[at]; reads[at.Topic] && !hasOffset {
-			starts = append(starts, Offset{Topic: at.Topic, Partition: at.Partition, Here: kafka.NoOffset, Was: kafka.NoOffset})
+		reads := slices.ContainsFunc(both.Commits, func(c mirrorsource.Commit) bool { return c.Topic == at.Topic })
+		if reads && !here.IsShare() && !there.IsShare() {
+			_ = m.addStart(at, both.OffsetAt(at.Topic, at.Partition), 0) // It fails only for an unknown start.
 		}
 	}
-	return starts
-}
-
-func (g Groups) raise(m *GroupReset, x Offset) {
-	if safe, has := g.Safe[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}]; has && x.There > safe {
-		x.There = max(safe, x.Was)
-		m.Unverified = append(m.Unverified, x)
-	}
-	if x.There > x.Was {
-		m.Offsets = append(m.Offsets, x)
-	}
+	return m
 }
 
 // OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
@@ -297,8 +271,4 @@ func (g Groups) OutsidePartitions(resets []GroupReset) (partitions []kafka.Topic
 		}
 	}
 	return partitions
-}
-
-func byPartition(a, b mirrorsource.Commit) int {
-	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }

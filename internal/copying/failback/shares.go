@@ -1,9 +1,11 @@
 package failback
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -24,7 +26,7 @@ func missingSubscriptions(here, there mirrorsource.Group, given []Offset) (topic
 
 // StartTopics returns the sorted, distinct topics whose log start offsets AddStarts needs.
 func (g Groups) StartTopics(resets []GroupReset) (topics []string) {
-	here := byName(g.Here)
+	here := mirrorsource.ByName(g.Here)
 	for _, m := range resets {
 		topics = append(topics, startTopicsOf(m, here[m.Group])...)
 	}
@@ -42,27 +44,37 @@ func startTopicsOf(m GroupReset, here mirrorsource.Group) (topics []string) {
 	return slices.Compact(topics)
 }
 
-// AddStarts makes groups start at the source's log start offset in every partition of their topics where they would
-// have no offset there. In this cluster a group reads a newly added partition from its start, but the source would
-// treat the partition as older than the group and start at "latest". `starts` holds the source's log start offsets
-// for the topics from StartTopics.
-func (g Groups) AddStarts(resets []GroupReset, starts mirrorsource.Offsets) {
-	here, there := byName(g.Here), byName(g.There)
+// AddStarts makes groups start at the source's log start offset in every partition of their topics where they would have no
+// offset there, or a lower one. That includes share groups, because the source would treat the partition as older than the
+// group. `starts` holds the source's log start offsets for the topics from StartTopics.
+func (g Groups) AddStarts(resets []GroupReset, starts mirrorsource.Offsets) (err error) {
+	here, there := mirrorsource.ByName(g.Here), mirrorsource.ByName(g.There)
 	for i := range resets {
 		m := &resets[i]
-		has := offsetsOf(there[m.Group])
+		decided := map[kafka.TopicPartition]bool{}
 		for _, x := range slices.Concat(m.Offsets, m.Starts) {
-			has[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}] = x.There
+			decided[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}] = true
 		}
 		for _, topic := range startTopicsOf(*m, here[m.Group]) {
 			for index, start := range starts[topic] {
 				at := kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(index)}
-				if _, is := has[at]; !is && !slices.Contains(m.Unmatched, topic) {
-					x := Offset{Topic: topic, Partition: at.Partition, Here: kafka.NoOffset, There: start, Was: kafka.NoOffset}
-					m.Starts = append(m.Starts, x)
+				if !decided[at] && !slices.Contains(m.Unmatched, topic) {
+					err = cmp.Or(err, m.addStart(at, there[m.Group].OffsetAt(topic, at.Partition), start))
 				}
 			}
 		}
 		m.Subscribed = slices.DeleteFunc(m.Subscribed, func(topic string) bool { return len(starts[topic]) > 0 })
 	}
+	return err
+}
+
+// addStart gives the group the log start offset of a partition, unless its offset `was` will do.
+func (m *GroupReset) addStart(at kafka.TopicPartition, was, start kafka.Offset) error {
+	switch step := resume.Decide(resume.Facts{Offset: resume.None, Current: was, Start: start}); step.Action {
+	case resume.Wait:
+		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell the start of %s, which group %s needs", at, m.Group)
+	case resume.Commit:
+		m.Starts = append(m.Starts, Offset{Topic: at.Topic, Partition: at.Partition, Here: resume.None, There: step.To, Was: was})
+	}
+	return nil
 }

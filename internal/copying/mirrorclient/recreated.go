@@ -16,7 +16,7 @@ import (
 // there. A copy does not know of the earlier topic, so the group gets the log start offsets as if it had committed them.
 
 // recreatedTopics returns the unstarted partitions of the topics in which the group has no offset at all. In its other
-// topics, mirrorsource.Unstarted applies.
+// topics, resume.WithMissing applies.
 func recreatedTopics(g *mirrorsource.Group, told *kmsg.OffsetFetchResponseGroup) listing.Unstarted {
 	all, err := listing.UnstartedIn(told)
 	if err != nil {

@@ -76,7 +76,7 @@ func (m *model) control() {
 		if m.mutant == offsetsLast {
 			r.SetOffsets(m.groups())
 		}
-		m.position = r.Commits()[0].Commits[0].Offset
+		m.position = r.Commits(nil)[0].Commits[0].Offset
 	case mirrorrounds.Ended:
 		m.round, m.ended, m.vouched = mirrorrounds.Round{}, m.ended+1, m.began
 	}

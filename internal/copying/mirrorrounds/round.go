@@ -13,11 +13,13 @@ package mirrorrounds
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
@@ -64,9 +66,6 @@ type Round struct {
 	listed         []mirrorcall.Note
 	limited        []mirrorcall.Note
 	unlisted       *mirrorsource.Error // why some of the source's groups may be missing from `groups`
-	// unchecked holds, per partition, the first offset of local records that could not be compared with the source,
-	// and that the source may never have had.
-	unchecked map[kafka.TopicIDPartition]kafka.Offset
 }
 
 // partitionWait is the state of one partition while the round waits for it to reach the source's high watermark.
@@ -98,22 +97,12 @@ func (r *Round) WasInterrupted() bool { return r.wasInterrupted }
 // Lower caps the round's committed offsets at the offsets that the source's groups have now. A higher offset may
 // refer to records that the source has lost, and the group would skip the records that replaced them.
 func (r *Round) Lower(now []mirrorsource.Group) {
-	type place struct {
-		group     string
-		partition kafka.TopicPartition
-	}
-	offsets, failed := map[place]kafka.Offset{}, map[string]*mirrorsource.Error{}
-	for _, g := range now {
-		failed[g.Name] = g.Error
-		for _, c := range g.Commits {
-			offsets[place{g.Name, kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}}] = c.Offset
-		}
-	}
+	byName := mirrorsource.ByName(now)
 	for i, g := range r.groups {
-		r.groups[i] = mirrorsource.Group{Name: g.Name, Error: cmp.Or(g.Error, failed[g.Name])}
+		r.groups[i] = mirrorsource.Group{Name: g.Name, Error: cmp.Or(g.Error, byName[g.Name].Error)}
 		for _, c := range g.Commits {
-			if offset, has := offsets[place{g.Name, kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}}]; has {
-				c.Offset = min(c.Offset, offset)
+			c.Offset = min(c.Offset, byName[g.Name].OffsetAt(c.Topic, c.Partition))
+			if c.Offset != kafka.NoOffset {
 				r.groups[i].Commits = append(r.groups[i].Commits, c)
 			}
 		}
@@ -234,61 +223,66 @@ func (r *Round) SetSchemaGap(gap *mirrorsource.Error) {
 	}
 }
 
-// KeepBelow sets, per partition, the first offset whose record could not be compared with the source. Commits
-// raises no group beyond that offset. Call KeepBelow before Commits.
-func (r *Round) KeepBelow(unchecked map[kafka.TopicIDPartition]kafka.Offset) { r.unchecked = unchecked }
-
 // Commits performs the CommitOffsets step. It returns the offsets to commit, for the partitions that have caught
-// up. Each offset is capped at the local high watermark, because a higher offset would be out of range and reset
-// the consumer.
-func (r *Round) Commits() (groups []mirrorsource.Group) {
+// up. `unchecked` holds, per partition, the first offset whose record could not be compared with the source.
+func (r *Round) Commits(unchecked map[kafka.TopicIDPartition]kafka.Offset) (groups []mirrorsource.Group) {
 	ids := map[string]kafka.TopicID{}
 	for _, t := range r.topics {
 		ids[t.Name] = t.ID
 	}
 	for _, g := range r.groups {
-		copied := mirrorsource.Group{Name: g.Name, Error: g.Error}
-		for _, c := range r.withStarts(g, ids) {
-			id := kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}
-			if s := r.seen[id]; s != nil && s.state == reached {
-				c.Offset = r.limit(g.Name, c, id, s.end)
-				copied.Commits = append(copied.Commits, c)
-			}
-		}
-		if len(copied.Commits) > 0 || g.Error != nil {
-			groups = append(groups, copied)
+		if g.Error != nil {
+			groups = append(groups, mirrorsource.Group{Name: g.Name, Error: g.Error})
+		} else if commits := r.commitsOf(g, ids, unchecked); len(commits) > 0 {
+			groups = append(groups, mirrorsource.Group{Name: g.Name, Commits: commits})
 		}
 	}
 	r.step = Ended
 	return groups
 }
 
-// withStarts returns the group's offsets, and the source's log start offset for each partition in which the group has
-// not started (see mirrorsource.Unstarted). It adds one note per topic in which such partitions have records.
-func (r *Round) withStarts(g mirrorsource.Group, ids map[string]kafka.TopicID) []mirrorsource.Commit {
-	if g.Error != nil {
-		return g.Commits
-	}
-	commits, first, count := slices.Clone(g.Commits), []kafka.TopicPartition{}, map[string]int{}
-	for _, at := range mirrorsource.Unstarted(g.Commits, func(topic string) int { return len(r.starts[topic]) }) {
-		start := r.starts.Of(at.Topic, at.Partition)
-		commits = append(commits, mirrorsource.Commit{Topic: at.Topic, Partition: at.Partition, Offset: start})
-		s := r.seen[kafka.TopicIDPartition{TopicID: ids[at.Topic], Partition: at.Partition}]
-		if s != nil && s.state == reached && s.end > start {
-			if count[at.Topic]++; count[at.Topic] == 1 {
-				first = append(first, at)
-			}
+// commitsOf returns the offsets of one group, and adds the notes on them. Unstarted partitions get one note per topic.
+func (r *Round) commitsOf(g mirrorsource.Group, ids map[string]kafka.TopicID,
+	unchecked map[kafka.TopicIDPartition]kafka.Offset) (commits []mirrorsource.Commit) {
+	unstarted := map[string][]kafka.PartitionIndex{}
+	for _, c := range resume.WithMissing(g.Commits, func(topic string) int { return len(r.starts[topic]) }) {
+		id := kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}
+		s := r.seen[id]
+		if s == nil || s.state != reached {
+			continue
 		}
+		shared, isUnchecked := unchecked[id]
+		if !isUnchecked {
+			shared = resume.Unbounded
+		}
+		// The mirror is about to follow the source's log start offset, but it keeps unchecked records.
+		start := min(max(r.starts.Of(c.Topic, c.Partition), 0), shared, s.end)
+		step := resume.Decide(resume.Facts{Offset: c.Offset, Current: resume.None, Start: start, End: s.end, SharedBelow: shared,
+			IsStandby: true})
+		switch step.Why {
+		// List the group as left out, because after a failover it would repeat more records than the replication lag says.
+		case resume.Diverged:
+			why := mirrorsource.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records",
+				step.To, c.Topic, c.Partition)
+			r.listed = append(r.listed, mirrorcall.Note{Group: g.Name, Partition: -1, Error: *why})
+		case resume.Limited:
+			why := mirrorsource.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here",
+				c.Offset)
+			r.limited = append(r.limited, mirrorcall.Note{Group: g.Name, Topic: c.Topic, Partition: c.Partition, Error: *why})
+		case resume.Unstarted:
+			unstarted[c.Topic] = append(unstarted[c.Topic], c.Partition)
+		}
+		c.Offset, c.Unstarted = step.To, c.Offset == resume.None
+		commits = append(commits, c)
 	}
-	for _, at := range first {
-		why := mirrorsource.Errorf(mirrorcall.Limited, "it has no offset at the source, and reads the partition from its start here")
-		if more := count[at.Topic] - 1; more > 0 {
+	for _, topic := range slices.Sorted(maps.Keys(unstarted)) {
+		why := mirrorsource.Errorf(mirrorcall.Limited,
+			"it has no offset at the source, and reads the partition from its start here, or from an offset that was copied earlier")
+		if more := len(unstarted[topic]) - 1; more > 0 {
 			why.Text += fmt.Sprintf("; the same holds for %s of the topic", units.Plural(more, "more partition"))
 		}
-		r.limited = append(r.limited, mirrorcall.Note{Group: g.Name, Topic: at.Topic, Partition: at.Partition, Error: *why})
+		r.limited = append(r.limited, mirrorcall.Note{Group: g.Name, Topic: topic, Partition: unstarted[topic][0], Error: *why})
 	}
-	// Sort by topic, because an OffsetCommit request must list each topic only once.
-	slices.SortStableFunc(commits, func(a, b mirrorsource.Commit) int { return cmp.Compare(a.Topic, b.Topic) })
 	return commits
 }
 
@@ -298,23 +292,6 @@ func (r *Round) Listed() []mirrorcall.Note {
 		return r.listed
 	}
 	return append(slices.Clip(r.listed), mirrorcall.Note{Topic: kafka.OffsetsTopic, Partition: -1, Error: *r.unlisted})
-}
-
-func (r *Round) limit(group string, c mirrorsource.Commit, id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
-	// List the group as left out, because after a failover it would repeat more records than the replication lag
-	// says.
-	if from, has := r.unchecked[id]; has && from < min(end, c.Offset) {
-		why := mirrorsource.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records",
-			from, c.Topic, c.Partition)
-		r.listed = append(r.listed, mirrorcall.Note{Group: group, Partition: -1, Error: *why})
-		return from
-	}
-	if c.Offset > end {
-		why := mirrorsource.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here",
-			c.Offset)
-		r.limited = append(r.limited, mirrorcall.Note{Group: group, Topic: c.Topic, Partition: c.Partition, Error: *why})
-	}
-	return min(c.Offset, end)
 }
 
 // Limited returns a note for each offset that Commits has lowered to the local high watermark, and notes on the groups

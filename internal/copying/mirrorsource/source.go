@@ -4,6 +4,9 @@
 package mirrorsource
 
 import (
+	"cmp"
+	"slices"
+
 	"holdfast/internal/platform/caused"
 	"holdfast/internal/protocol/kafka"
 )
@@ -180,6 +183,30 @@ type Commit struct {
 	// Share is true if Offset is the start offset of a share group. Records above it that were already acknowledged
 	// are delivered again after a migration.
 	Share bool `json:"share,omitzero"`
+	// Unstarted is true if a standby's source has no such offset. Offset is then the log start offset.
+	Unstarted bool `json:"unstarted,omitzero"`
+}
+
+// ByPartition orders commits by topic and partition.
+func ByPartition(a, b Commit) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+// OffsetAt returns the group's offset in a partition, or NoOffset.
+func (g Group) OffsetAt(topic string, index kafka.PartitionIndex) kafka.Offset {
+	if i := slices.IndexFunc(g.Commits, func(c Commit) bool { return c.Partition == index && c.Topic == topic }); i >= 0 {
+		return g.Commits[i].Offset
+	}
+	return kafka.NoOffset
+}
+
+// ByName indexes groups by their names.
+func ByName(groups []Group) map[string]Group {
+	all := map[string]Group{}
+	for _, g := range groups {
+		all[g.Name] = g
+	}
+	return all
 }
 
 // IsShare reports whether the group's subscriptions or offsets show that it is a share group.

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
@@ -119,10 +120,8 @@ func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits 
 		if refused != nil {
 			return refused
 		}
-		d := commitDiff{due: commits}
-		if code = kafka.ErrNone; !call.Renew {
-			d, code = s.diffCommits(ctx, call.Kind, into.Group, topics, commits)
-		}
+		var d commitDiff
+		d, code = s.diffCommits(ctx, call, into.Group, topics, commits)
 		if code == kafka.ErrNone && len(d.due) > 0 && !call.DryRun {
 			code = s.commitOffsets(ctx, into.Group, topics, d.due)
 		}
@@ -183,10 +182,8 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []mirrorsource
 // (due), higher locally (higher), or equal but with other metadata (otherMetadata).
 type commitDiff struct{ due, higher, otherMetadata []mirrorsource.Commit }
 
-// diffCommits compares the commits with the group's local committed offsets. Only a standby's sync round may lower
-// an offset. Otherwise the group keeps its higher offsets, because a migrated group is empty while it restarts and
-// must not be rewound.
-func (s *Service) diffCommits(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
+// diffCommits compares the commits with the group's local committed offsets. The sender has compared them with the logs.
+func (s *Service) diffCommits(ctx context.Context, call mirrorcall.Call, group string, topics map[string]kafka.TopicID,
 	commits []mirrorsource.Commit) (d commitDiff, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
@@ -205,25 +202,33 @@ func (s *Service) diffCommits(ctx context.Context, kind mirrorcall.Kind, group s
 		response = s.o.Groups.Positions(w, &wire.FindPositionsRequest{Groups: []wire.FindPositionsRequestGroup{q}})
 	})
 	here := response().Groups[0]
-	var equal []mirrorsource.Commit
-	for i, c := range commits {
-		switch {
-		case i >= len(here.Positions) || kafka.Offset(here.Positions[i].Offset) < c.Offset:
-			d.due = append(d.due, c)
-		case kafka.Offset(here.Positions[i].Offset) == c.Offset:
-			equal = append(equal, c)
-		case kind == mirrorcall.CopyGroups:
-			d.due = append(d.due, c)
-		default:
-			c.Offset, c.Metadata, c.Share = kafka.Offset(here.Positions[i].Offset), "", false
-			d.higher = append(d.higher, c)
-		}
-	}
 	if here.ErrorCode != 0 {
 		return d, kafka.ErrorCode(here.ErrorCode)
 	}
+	var equal []mirrorsource.Commit
+	for i, c := range commits {
+		f := resume.Facts{Offset: c.Offset, Current: resume.None, Start: c.Offset, End: c.Offset, SharedBelow: c.Offset,
+			MayLower: call.Kind == mirrorcall.CopyGroups}
+		if i < len(here.Positions) { // An unknown group has none.
+			f.Current = kafka.Offset(here.Positions[i].Offset)
+		}
+		if c.Unstarted {
+			f.Offset = resume.None
+		}
+		switch {
+		case resume.Decide(f).Action == resume.Commit:
+			d.due = append(d.due, c)
+		case call.Renew:
+			c.Offset = f.Current
+			d.due = append(d.due, c)
+		case f.Current == c.Offset:
+			equal = append(equal, c)
+		default:
+			d.higher = append(d.higher, mirrorsource.Commit{Topic: c.Topic, Partition: c.Partition, Offset: f.Current})
+		}
+	}
 	d.otherMetadata, code = s.withOtherMetadata(ctx, group, equal)
-	if kind == mirrorcall.CopyGroups {
+	if call.Kind == mirrorcall.CopyGroups {
 		d.due, d.otherMetadata = append(d.due, d.otherMetadata...), nil
 	}
 	return d, code

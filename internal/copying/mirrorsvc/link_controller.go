@@ -162,8 +162,7 @@ func (k *linkController) round(ctx context.Context, from Source, l meta.Link) (l
 			if err = k.readOffsetsAgain(ctx, from, &r); err != nil {
 				break
 			}
-			r.KeepBelow(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
-			groups := r.Commits()
+			groups := r.Commits(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
 			// Store the omissions before committing: a group whose offset is lowered falls further behind than the
 			// replication lag of the previous round claims.
 			if err = k.storeOmitted(ctx, l, distinct(slices.Concat(listed, r.Listed()))); err != nil {

@@ -27,7 +27,7 @@
 //	access.go           users, ACLs and quotas
 //	group_settings.go   the settings of groups
 //	group_offsets.go    the plan for restoring only the offsets of one group
-//	unstarted.go        the partitions in which a group has no offset
+//	resume.go           where the groups of restored topics resume
 //	pause.go            keeping deletion.paused
 //	schemas.go          merging the restore point's schemas into the registry
 //	throttle.go         the rate limit of a restore

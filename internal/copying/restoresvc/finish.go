@@ -201,9 +201,7 @@ func (s *Service) end(ctx context.Context, point *archivestore.ChosenPoint, x re
 	return nil
 }
 
-// groupsOf returns the committed offsets to restore. Each is clamped to its partition's offset range, because an
-// out-of-range offset would reset the consumer. For an incompletely copied partition, the range ends where the
-// missing records begin.
+// groupsOf returns the committed offsets to restore. An incompletely copied partition ends where the missing records begin.
 func groupsOf(point *archivestore.ChosenPoint, x restoreProgress, isElsewhere bool) (groups []mirrorsource.Group) {
 	if x.restore.NoGroups {
 		return nil
@@ -215,18 +213,7 @@ func groupsOf(point *archivestore.ChosenPoint, x restoreProgress, isElsewhere bo
 	shareTopicsOf := shareTopicsFunc(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := mirrorsource.Group{Name: g.Name}
-		for _, c := range withUnstarted(g, topics) {
-			name, t := x.localNames[kafka.TopicID(c.Topic)], topics[kafka.TopicID(c.Topic)]
-			if name == "" || t == nil || c.Offset < 0 || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
-				continue
-			}
-			p := t.Partitions[c.Partition]
-			if end, lacks := ends[kafka.TopicPartition{Topic: name, Partition: c.Partition}]; lacks {
-				p.To = end
-			}
-			group.Commits = append(group.Commits, mirrorsource.Commit{Topic: name, Partition: c.Partition,
-				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
-		}
+		group.Commits, _ = resumeAt(g, topics, x.localNames, ends)
 		if group.ShareTopics = shareTopicsOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.ShareTopics) > 0 {
 			groups = append(groups, group)
 		}

@@ -7,6 +7,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -31,8 +33,8 @@ func (s *Service) planGroupOffsets(ctx context.Context, call archivecall.Call) (
 		}
 		here := p.image.Served().TopicByName(t.Name)
 		if here != nil && hasSameRecords(here, t) {
-			p.GroupOffsets = append(p.GroupOffsets, archivecall.PlannedOffset{Topic: t.Name, Partition: c.Partition, Offset: c.Offset,
-				Metadata: c.Metadata, Share: c.Share})
+			p.GroupOffsets = append(p.GroupOffsets, mirrorsource.Commit{Topic: t.Name, Partition: c.Partition,
+				Offset: p.sharedOffset(here, c), Metadata: c.Metadata, Share: c.Share})
 			continue
 		}
 		if t.Deleted {
@@ -57,4 +59,22 @@ func (s *Service) planGroupOffsets(ctx context.Context, call archivecall.Call) (
 		return !is || setting.Resource.Name != call.Choice.Group
 	}))
 	return &p.Plan, nil
+}
+
+// sharedOffset lowers an offset of the restore point to where the local topic `here` begins to have other records: after
+// a forced recovery or promotion since the point, or where an older copy was opened for writes.
+func (p *restorePlanner) sharedOffset(here *meta.Topic, c archive.Commit) kafka.Offset {
+	shared, isCut := p.image.TruncatedSince(kafka.TopicIDPartition{TopicID: here.ID, Partition: c.Partition}, p.point.Began)
+	if !isCut {
+		shared = resume.Unbounded
+	}
+	if m := here.Mirror; m != nil && !m.IsCopying() && here.ID != m.SourceID && m.SourceID == kafka.TopicID(c.Topic) {
+		shared = min(shared, max(m.End(c.Partition), 0))
+	}
+	step := resume.Decide(resume.Facts{Offset: c.Offset, Current: resume.None, End: resume.Unbounded, SharedBelow: shared})
+	if step.Why == resume.Diverged {
+		p.warn("the group was at offset %d in %s-%d, which has other records here from offset %d on; it reads those", c.Offset, here.Name,
+			c.Partition, step.To)
+	}
+	return step.To
 }

@@ -77,8 +77,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err := p.checkCopies(ctx); err != nil {
 		return nil, err
 	}
-	p.countGroups()
-	p.warnOfUnstarted()
+	p.planGroups()
 	access, err := p.listAccess()
 	if err != nil {
 		return nil, err
@@ -289,25 +288,6 @@ func (p *restorePlanner) settingsOf(t *archive.Topic, replicas int, defaults map
 		p.warn("topic %s loses its min.insync.replicas=%d, because it gets only %d replicas", t.Name, minISR, replicas)
 	}
 	return settings
-}
-
-func (p *restorePlanner) countGroups() {
-	restored := map[archive.TopicID]bool{}
-	for _, t := range p.topics {
-		restored[archive.TopicID(t.SourceID)] = true
-	}
-	for _, g := range p.point.Body.Groups {
-		if slices.ContainsFunc(g.Commits, func(c archive.Commit) bool { return restored[c.Topic] }) {
-			p.Groups++
-		}
-	}
-	if p.skipsGroups() {
-		p.Groups, p.GroupsSkipped = 0, p.Groups
-	}
-	if p.GroupsSkipped > 0 {
-		p.warn("%s no offsets in %s, to avoid a lag that nobody reads; --group-offsets restores those of "+
-			"the point", units.PluralAs(p.GroupsSkipped, "group gets", "groups get"), p.call.Restore.As)
-	}
 }
 
 // skipsGroups reports whether committed offsets are not restored, because the topic gets another name and the user

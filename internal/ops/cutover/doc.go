@@ -32,7 +32,7 @@
 //	losses.go          accepting loss ranges, and saving late records
 //	comparison.go      comparing the record digests of one partition
 //	groups.go          migrating the committed offsets of groups
-//	unstarted.go       log start offsets for the partitions in which a migrated group has no offset
+//	resume.go          the facts from which package resume decides where a migrated group resumes
 //	group_settings.go  migrating the settings of groups
 //	redelivery.go      jobs that share groups get again after their migration
 //	history.go         up to which offset both clusters have the same records

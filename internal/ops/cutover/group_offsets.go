@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
@@ -24,15 +25,6 @@ import (
 func (l Link) groupOffsets(ctx context.Context, topics []string) ([]mirrorcall.GroupOffset, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetGroupOffsets, Topics: topics})
 	return a.GroupOffsets, err
-}
-
-// migrationFor returns the last migration in the list if it belongs to the group. Otherwise it appends a new
-// migration for the group and returns that.
-func migrationFor(migrations *[]GroupMigration, group string) *GroupMigration {
-	if n := len(*migrations); n == 0 || (*migrations)[n-1].Group != group {
-		*migrations = append(*migrations, GroupMigration{Group: group, Offsets: []mirrorsource.Commit{}})
-	}
-	return &(*migrations)[len(*migrations)-1]
 }
 
 // offsetsInDeleted returns the committed offsets that exist only in deleted mirrors of the given topics.
@@ -73,14 +65,13 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	}
 	refused := map[string]*mirrorsource.Error{}
 	for _, p := range left {
+		untold := max(slices.Index(there.starts[p.Topic], resume.None), slices.Index(there.ends[p.Topic], resume.None))
 		if active[p.Group] {
 			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers,
-				"group %s has offsets in the deleted copy, and members; stop them, "+
-					"so that it keeps its offsets in the new one", p.Group)
-		} else if min(there.starts.Of(p.Topic, p.Partition), there.ends.Of(p.Topic, p.Partition)) == kafka.NoOffset {
+				"group %s has offsets in the deleted copy, and members; stop them, so that it keeps its offsets in the new one", p.Group)
+		} else if untold >= 0 {
 			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader,
-				"the source does not tell the end of partition %d, which the offset of "+
-					"group %s needs; start its brokers", p.Partition, p.Group)
+				"the source does not tell the end of partition %d, which the offset of group %s needs; start its brokers", untold, p.Group)
 		}
 	}
 	for i, t := range plan.Topics {
@@ -119,7 +110,11 @@ func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) 
 	highest := map[kafka.TopicPartition]kafka.Offset{}
 	for _, m := range migrations {
 		for _, x := range m.Offsets {
-			highest[at(x.Topic, x.Partition)] = max(highest[at(x.Topic, x.Partition)], x.Offset)
+			place := at(x.Topic, x.Partition)
+			isAtStart := slices.ContainsFunc(m.Changes, func(c Change) bool { return at(c.Topic, c.Partition) == place && c.To > c.From })
+			if !isAtStart {
+				highest[place] = max(highest[place], x.Offset)
+			}
 		}
 	}
 	waits, err := l.await(ctx, func() (waits string, _ error) {
@@ -140,32 +135,18 @@ func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) 
 	return err
 }
 
-// offsetOf returns the source's committed offset for the group and partition of p, or NoOffset.
-func (s sourceSnapshot) offsetOf(p mirrorcall.GroupOffset) kafka.Offset {
-	for _, c := range s.group(p.Group).Commits {
-		if byPartition(c, p.Commit) == 0 {
-			return c.Offset
-		}
+// inherited computes the offsets that groups inherit from deleted mirrors. The new mirrors will have the source's logs, of
+// which a group has also read everything below its offset at the source.
+func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) []GroupMigration {
+	limits := slices.Clone(left)
+	for i, p := range left {
+		limits[i].Offset = max(known.safeThere(p), there.group(p.Group).OffsetAt(p.Topic, p.Partition))
 	}
-	return kafka.NoOffset
-}
-
-// inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
-// has too. If that is uncertain, a group reads records again and never skips any.
-func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) (migrations []GroupMigration) {
-	for _, p := range left {
-		m := migrationFor(&migrations, p.Group)
-		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Diverged
-		if end := there.ends.Of(p.Topic, p.Partition); end <= to {
-			to, change = end, Limited
-		}
-		if to != p.Offset {
-			m.Changes = append(m.Changes, changeOf(change, p.Commit, to))
-		}
-		p.Offset = to
-		m.Offsets, m.Raised = append(m.Offsets, p.Commit), m.Raised+1
-	}
-	return migrations
+	shared, count := groupsOf(limits), func(topic string) int { return len(there.starts[topic]) }
+	return resumeLocal(left, count, func(group string, x mirrorsource.Commit) resume.Facts {
+		return resume.Facts{Offset: x.Offset, Current: resume.None, Start: there.starts.Of(x.Topic, x.Partition),
+			End: there.ends.Of(x.Topic, x.Partition), SharedBelow: shared[group].OffsetAt(x.Topic, x.Partition)}
+	})
 }
 
 // uninherited returns an obstacle for each group whose offsets are still in a deleted mirror, because the command
@@ -232,7 +213,9 @@ func (l Link) Leads(ctx context.Context, topics TopicSelector) ([]Lead, error) {
 		return nil, err
 	}
 	all = stillAtSource(all, there.cluster)
-	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.GroupOffset) bool { return p.Offset <= there.offsetOf(p) })
+	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.GroupOffset) bool {
+		return p.Offset <= there.group(p.Group).OffsetAt(p.Topic, p.Partition)
+	})
 	return leadsOf(all, there, active, l.historiesOf(ctx, further))
 }
 
@@ -244,7 +227,7 @@ func leadsOf(positions []mirrorcall.GroupOffset, there sourceSnapshot, active ma
 			return nil, failure.WithFix(fmt.Errorf("group %s: %w", display.Clean(g.Name), why),
 				"Stop the group at the source, and ask again.")
 		}
-		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Source: there.offsetOf(p),
+		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Source: g.OffsetAt(p.Topic, p.Partition),
 			Share: p.Share, Deleted: p.Deleted, Running: active[p.Group]}
 		if x.Here > x.Source {
 			x.Unverified = x.Here > known.safeThere(p)

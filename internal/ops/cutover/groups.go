@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
@@ -43,45 +44,24 @@ type GroupMigration struct {
 	Error   *mirrorsource.Error `json:"error,omitzero"`
 }
 
-// ChangeKind says how a committed offset is adjusted during a migration.
-type ChangeKind string
-
-// These are the values of ChangeKind.
-const (
-	Limited ChangeKind = "limited" // lowered to the end of the copied records
-	ToStart ChangeKind = "raised"  // raised to the log start offset
-	// NoPartition means that the offset is dropped, because this cluster lacks the partition or does not know where
-	// the copied records end.
-	NoPartition ChangeKind = "left-out"
-	// NoMetadata means that the source's offset metadata is dropped, because the group already has the same offset
-	// locally with other metadata.
-	NoMetadata ChangeKind = "metadata-dropped"
-	Diverged   ChangeKind = "diverged" // lowered to where both logs are known to have the same records
-	// Unproven means that the offset was inherited from a deleted mirror, and the new mirror ends too early to
-	// confirm it.
-	Unproven ChangeKind = "unproven"
-	// Unstarted means that the group has no offset in a partition with records, and gets the log start offset.
-	Unstarted ChangeKind = "unstarted"
-)
-
 // Change describes one committed offset that is adjusted or dropped during a migration.
 type Change struct {
-	Kind      ChangeKind           `json:"kind"`
+	Kind      resume.Reason        `json:"kind"`
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	From      kafka.Offset         `json:"from"`
 	To        kafka.Offset         `json:"to"` // NoOffset if the group gets no offset in this partition
 }
 
-var changeTexts = map[ChangeKind]string{
-	Limited:     "offset %d becomes %d, where the source's records end here",
-	ToStart:     "offset %d is raised to %d, the start of the log; the records between them are gone",
-	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
-	NoMetadata:  "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
-	Diverged:    "offset %d becomes %d, because the two sides may have different records between them",
-	Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
+var changeTexts = map[resume.Reason]string{
+	resume.Limited:    "offset %d becomes %d, where the source's records end here",
+	resume.Raised:     "offset %d is raised to %d, the start of the log; the records between them are gone",
+	resume.LeftOut:    "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
+	resume.NoMetadata: "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
+	resume.Diverged:   "offset %d becomes %d, because the two sides may have different records between them",
+	resume.Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
 		"skips those that took their place: to be sure, `group seek` it to the start",
-	Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d",
+	resume.Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d",
 }
 
 // String describes the change in one line.
@@ -89,18 +69,10 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s: %s", at(c.Topic, c.Partition), fmt.Sprintf(changeTexts[c.Kind], c.From, c.To))
 }
 
-func changeOf(kind ChangeKind, x mirrorsource.Commit, to kafka.Offset) Change {
-	return Change{Kind: kind, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: to}
-}
-
 // StreamsFix is the advice for migrating a streams group, a group type that Holdfast does not support.
 const StreamsFix = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
 func byName(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) }
-
-func byPartition(a, b mirrorsource.Commit) int {
-	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
 
 // topicSet holds some of a link's topics, keyed by name.
 type topicSet map[string]mirrorcall.Topic
@@ -116,7 +88,7 @@ func topicSetOf(topics []mirrorcall.Topic) topicSet {
 // commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
 func (c topicSet) commitsOf(g mirrorsource.Group) []mirrorsource.Commit {
 	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x mirrorsource.Commit) bool { return c[x.Topic].Name == "" })
-	slices.SortFunc(commits, byPartition)
+	slices.SortFunc(commits, mirrorsource.ByPartition)
 	return commits
 }
 
@@ -168,21 +140,9 @@ func (c topicSet) end(x mirrorsource.Commit) kafka.Offset {
 	return kafka.NoOffset
 }
 
-// migrationOf plans a group's migration. It caps each offset at the end of the copied records, because a higher
-// offset would be out of range and reset the consumer.
+// migrationOf returns a group's migration with the source's offsets, which resumeGroups then adjusts.
 func (c topicSet) migrationOf(g mirrorsource.Group) GroupMigration {
-	m := GroupMigration{Group: g.Name, Offsets: []mirrorsource.Commit{}, Streams: g.Streams, Share: g.IsShare()}
-	for _, x := range c.commitsOf(g) {
-		switch end := c.end(x); {
-		case end == kafka.NoOffset:
-			m.Changes = append(m.Changes, changeOf(NoPartition, x, end))
-			continue
-		case x.Offset > end:
-			m.Changes = append(m.Changes, changeOf(Limited, x, end))
-			x.Offset = end
-		}
-		m.Offsets = append(m.Offsets, x)
-	}
+	m := GroupMigration{Group: g.Name, Offsets: append([]mirrorsource.Commit{}, c.commitsOf(g)...), Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range g.Commits {
 		if c[x.Topic].Name == "" || c.end(x) == kafka.NoOffset {
 			m.Left = append(m.Left, x.Topic)
@@ -196,10 +156,13 @@ func (c topicSet) migrationOf(g mirrorsource.Group) GroupMigration {
 // group's offsets were read `ago` before the mirrors' status was requested. The source's end offsets `ends` were
 // read after the group's offsets.
 func (c topicSet) behind(g mirrorsource.Group, ends mirrorsource.Offsets, ago time.Duration) *mirrorsource.Error {
-	for _, x := range c.commitsOf(g) {
+	for _, x := range resume.WithMissing(c.commitsOf(g), func(topic string) int { return len(ends[topic]) }) {
 		t, end := c[x.Topic], ends.Of(x.Topic, x.Partition)
 		switch {
 		case !t.IsCopying():
+		case x.Offset == resume.None && (int(x.Partition) >= len(t.Partitions) || !hasStart(t.Partitions[x.Partition], end)):
+			return errNoStart(x)
+		case x.Offset == resume.None:
 		case end == kafka.NoOffset || int(x.Partition) >= len(t.Partitions):
 			return mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader at the source, or is not copied yet",
 				at(x.Topic, x.Partition))
@@ -208,7 +171,12 @@ func (c topicSet) behind(g mirrorsource.Group, ends mirrorsource.Offsets, ago ti
 			return mirrorsource.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
 		}
 	}
-	return c.awaitedStart(g, ends)
+	return nil
+}
+
+// hasStart reports whether a mirror's log start offset is known. `end` is the source's end offset.
+func hasStart(p mirrorcall.Progress, end kafka.Offset) bool {
+	return p.State != mirrorcall.Unknown && (p.End > p.Start || p.End >= end || p.State == mirrorcall.Diverged)
 }
 
 // whyNotMigratable returns why a group's offsets cannot be copied no matter how long the command waits, or nil if
@@ -289,8 +257,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	if err != nil {
 		return nil, err
 	}
-	l.capToSharedHistory(ctx, here, migrations)
-	if err := l.addUnstarted(ctx, here, migrations, active); err != nil {
+	if err := l.resumeGroups(ctx, here, migrations, active); err != nil {
 		return nil, err
 	}
 	l.attachGroupSettings(ctx, migrations, true)
@@ -361,7 +328,7 @@ func (l Link) raiseOffsets(ctx context.Context, migrations []GroupMigration, dry
 		for i, m := range into {
 			m.Raised += a.CommitResults[i].Committed
 			for _, x := range a.CommitResults[i].OtherMetadata {
-				m.Changes = append(m.Changes, changeOf(NoMetadata, x, x.Offset))
+				m.Changes = append(m.Changes, Change{resume.NoMetadata, x.Topic, x.Partition, x.Offset, x.Offset})
 			}
 			m.Higher, m.Error = append(m.Higher, a.CommitResults[i].Higher...), cmp.Or(m.Error, a.CommitResults[i].Error)
 		}
@@ -370,7 +337,7 @@ func (l Link) raiseOffsets(ctx context.Context, migrations []GroupMigration, dry
 	}
 	for i := range migrations {
 		m := &migrations[i]
-		m.Changes = slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Kind == NoMetadata })
+		m.Changes = slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Kind == resume.NoMetadata })
 		if m.Raised, m.Higher = 0, nil; m.Error != nil {
 			continue
 		}

@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/protocol/kafka"
 )
@@ -118,9 +118,9 @@ func (h *history) safeHere() kafka.Offset {
 }
 
 // divergedFrom returns the first offset from which the stored loss ranges say that the source's records may differ
-// from the local ones. It returns math.MaxInt64 if there is no such range.
+// from the local ones. It returns resume.Unbounded if there is no such range.
 func divergedFrom(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
-	from := kafka.Offset(math.MaxInt64)
+	from := resume.Unbounded
 	for _, x := range t.Losses {
 		isUnverified := x.IsOpen() && (x.Cause == mirrorcall.Unchecked || x.Cause == mirrorcall.Uncertain)
 		if x.Partition == index && (x.Cause == mirrorcall.LateWrites || isUnverified) {
@@ -128,51 +128,6 @@ func divergedFrom(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 		}
 	}
 	return from
-}
-
-// capToSharedHistory lowers the migrations' offsets to the point up to which both clusters are known to have the
-// same records. Only promoted topics are compared again. A mirror has passed its own divergence check, but a
-// promoted topic's late records may not have been detected yet.
-func (l Link) capToSharedHistory(ctx context.Context, here topicSet, migrations []GroupMigration) {
-	byPlace := map[kafka.TopicPartition]*history{}
-	var all []*history
-	for _, m := range migrations {
-		for _, x := range m.Offsets {
-			if t, place := here[x.Topic], at(x.Topic, x.Partition); m.Error == nil && !t.IsCopying() && byPlace[place] == nil {
-				byPlace[place] = historyOf(t, x.Partition)
-				all = append(all, byPlace[place])
-			}
-		}
-	}
-	l.trace(ctx, all)
-	type cappedOffset struct {
-		move   *GroupMigration
-		offset *mirrorsource.Commit
-		limit  kafka.Offset
-	}
-	var capped []cappedOffset
-	var topics []string
-	for i := range migrations {
-		m := &migrations[i]
-		for k, x := range m.Offsets {
-			limit := divergedFrom(here[x.Topic], x.Partition)
-			if h := byPlace[at(x.Topic, x.Partition)]; h != nil {
-				limit, m.Error = min(limit, h.safeHere()), cmp.Or(m.Error, h.uncompared())
-			}
-			if m.Error == nil && x.Offset > limit {
-				capped, topics = append(capped, cappedOffset{m, &m.Offsets[k], limit}), append(topics, x.Topic)
-			}
-		}
-	}
-	if len(capped) == 0 {
-		return
-	}
-	// On an error no leader reports its log start offset, and the affected migrations fail in lower.
-	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
-	starts, _ := readLeaders(ctx, endpoints, slices.Compact(slices.Sorted(slices.Values(topics))))
-	for _, d := range capped {
-		d.move.lower(d.offset, d.limit, starts)
-	}
 }
 
 // uncompared returns why the partition could not be compared with the source, or nil. A topic that the source has
@@ -183,26 +138,6 @@ func (h *history) uncompared() *mirrorsource.Error {
 		return nil
 	}
 	return mirrorsource.Errorf(why.Cause, "%s could not be compared with the source: %s", at(h.job.topic.Name, h.job.partition), why.Text)
-}
-
-// lower lowers the offset x to `to` and records the change. It never goes below the local log start offset, where
-// auto.offset.reset could make the consumer skip to the end.
-func (m *GroupMigration) lower(x *mirrorsource.Commit, to kafka.Offset, starts leaderStatuses) {
-	place := at(x.Topic, x.Partition)
-	leader, told := starts[place]
-	if !told {
-		m.Error = cmp.Or(m.Error, mirrorsource.Errorf(mirrorsource.NoLeader, "%s has no leader here that tells its start", place))
-		return
-	}
-	if to = max(to, leader.LogStart); to >= x.Offset {
-		return
-	}
-	change := changeOf(Diverged, *x, to)
-	if i := slices.IndexFunc(m.Changes, func(c Change) bool { return at(c.Topic, c.Partition) == place }); i >= 0 {
-		change.From = m.Changes[i].From // merge both changes into one that starts from the source's offset
-		m.Changes = slices.Delete(m.Changes, i, i+1)
-	}
-	m.Changes, x.Offset = append(m.Changes, change), to
 }
 
 // histories holds a history for each mirror partition in which some groups have committed offsets.
@@ -246,11 +181,11 @@ func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.GroupOffse
 // command's user lacks the permission to compare the logs.
 const recentFetchAge = 10 * time.Second
 
-// SafeAtSource returns, for each given partition of the link, the highest offset that a group which consumed the
+// SafeAtSource returns, for each given partition of the link, the offsets that a group which consumed the
 // partition in this cluster may get at the source.
 func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
-	places []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
-	here, safe := topicSetOf(status.Topics), map[kafka.TopicPartition]kafka.Offset{}
+	places []kafka.TopicPartition) map[kafka.TopicPartition]failback.SafeRange {
+	here, safe := topicSetOf(status.Topics), map[kafka.TopicPartition]failback.SafeRange{}
 	var all []*history
 	for _, place := range places {
 		h := historyOf(here[place.Topic], place.Partition)
@@ -268,7 +203,7 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 		} else if why := h.uncompared(); why != nil {
 			l.progressf("warning: %s", why.Text)
 		}
-		safe[places[i]] = max(0, h.start, min(limit, divergedFrom(t, index)))
+		safe[places[i]] = failback.SafeRange{Start: max(0, h.start), SharedBelow: max(0, min(limit, divergedFrom(t, index)))}
 	}
 	return safe
 }

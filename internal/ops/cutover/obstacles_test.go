@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
@@ -134,8 +135,10 @@ func TestMove_StaysWithinTheCopy(t *testing.T) {
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
 	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"},
 		{Topic: "other", Offset: 1}, {Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
+	m.resume(here, nil, nil, mirrorsource.Group{}, false)
 	want := []mirrorsource.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
-	changes := []Change{{Limited, "copying", 0, 100, 95}, {Limited, "promoted", 0, 12, 10}, {NoPartition, "promoted", 1, 3, kafka.NoOffset}}
+	changes := []Change{{resume.Limited, "copying", 0, 100, 95}, {resume.Limited, "promoted", 0, 12, 10},
+		{resume.LeftOut, "promoted", 1, 3, kafka.NoOffset}}
 	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Changes, changes) || strings.Contains(fmt.Sprint(changes), "%!") ||
 		!slices.Equal(m.Left, []string{"other", "promoted"}) {
 		t.Errorf("%+v", m)

@@ -151,7 +151,6 @@ func briefWaitReason(affected []AffectedGroup, ago time.Duration) string {
 }
 
 // groupMigrations returns the offset migration of each affected group, based on the plan's snapshot of the source.
-// For a standby's topics it reports only the adjusted offsets, because sync rounds copy those offsets.
 func (p PromotionPlan) groupMigrations() (migrations []GroupMigration) {
 	inside, known := topicSetOf(p.scope.topics), topicSetOf(p.scope.status.Topics)
 	all := topicSetOf(slices.Concat(p.scope.topics, p.scope.others()))
@@ -161,13 +160,10 @@ func (p PromotionPlan) groupMigrations() (migrations []GroupMigration) {
 			here = inside
 		}
 		m := here.migrationOf(p.snapshot.group(x.Group))
-		m.Offsets = slices.DeleteFunc(m.Offsets, func(c mirrorsource.Commit) bool { return here[c.Topic].Phase == standbyPhase })
 		m.Left = slices.DeleteFunc(m.Left, func(topic string) bool {
 			return all[topic].Name != "" || known[topic].Phase == standbyPhase
 		})
-		if len(m.Offsets)+len(m.Changes) > 0 {
-			migrations = append(migrations, m)
-		}
+		migrations = append(migrations, m)
 	}
 	return migrations
 }

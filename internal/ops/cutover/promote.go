@@ -322,23 +322,16 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		return nil
 	}
 	p.Groups, p.overdue = p.groupMigrations(), l.overdue(ctx, p.scope.topics, p.snapshot)
-	l.capToSharedHistory(ctx, topicSetOf(p.scope.status.Topics), p.Groups)
 	active, err := l.activeHere(ctx)
 	if err != nil {
 		return err
 	}
-	if err := l.addUnstarted(ctx, topicSetOf(p.scope.status.Topics), p.Groups, active); err != nil {
+	if err := l.resumeGroups(ctx, topicSetOf(p.scope.status.Topics), p.Groups, active); err != nil {
 		return err
 	}
+	p.Groups = slices.DeleteFunc(p.Groups, GroupMigration.isEmpty)
 	if err := l.raiseOffsets(ctx, p.Groups, true); err != nil {
 		return err
-	}
-	for i, m := range p.Groups {
-		// A group with local members is an error only if it still needs offsets. A group that was migrated earlier
-		// needs none.
-		if m.Raised > 0 && active[m.Group] {
-			p.Groups[i].Error = errMembersHere
-		}
 	}
 	p.dropOptionalGroups()
 	p.Redeliveries = p.redeliveries()
@@ -598,6 +591,7 @@ func (l Link) awaitWritable(ctx context.Context, r Promotion, p *PromotionPlan) 
 	if err == nil && len(forced) > 0 {
 		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
 			err = l.raiseOffsets(ctx, p.Raised, false)
+			p.Raised = slices.DeleteFunc(p.Raised, GroupMigration.hasChosenPositions)
 		}
 	}
 	if err == nil && waits != "" {

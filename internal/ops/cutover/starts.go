@@ -12,6 +12,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -56,34 +57,35 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 	return append(toStarts(positions, topics, all), unread...), err
 }
 
-// toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
-// by group. Share groups are not raised, because they move to the log start by themselves.
-func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) (migrations []GroupMigration) {
+// toStarts returns the migrations that make groups begin at the log start where their offsets are lower or missing.
+func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) []GroupMigration {
 	here := topicSetOf(topics)
+	positions = slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool { return p.Deleted || here[p.Topic].Name == "" })
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
 	// lies beyond its end.
 	isUnproven := map[kafka.TopicPartition]bool{}
 	for _, p := range positions {
-		if end := here.end(p.Commit); !p.Deleted && here[p.Topic].IsCopying() && 0 <= end && end < p.Offset {
+		if end := here.end(p.Commit); here[p.Topic].IsCopying() && 0 <= end && end < p.Offset {
 			isUnproven[at(p.Topic, p.Partition)] = true
 		}
 	}
-	for _, p := range positions {
-		start := all[at(p.Topic, p.Partition)].LogStart
-		// Only report the change. The group's coordinator lowers the offset itself.
-		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start {
-			m := migrationFor(&migrations, p.Group)
-			m.Changes = append(m.Changes, changeOf(Unproven, p.Commit, min(p.Offset, here.end(p.Commit))))
+	return resumeLocal(positions, here.partitionCount, func(_ string, x mirrorsource.Commit) resume.Facts {
+		log := all[at(x.Topic, x.Partition)]
+		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: log.HighWatermark}
+		if isUnproven[at(x.Topic, x.Partition)] {
+			f.End, f.IsUnproven = here.end(x), true
 		}
-		if p.Deleted || p.Share || here[p.Topic].Name == "" || p.Offset < 0 || p.Offset >= start {
-			continue
+		if x.Share { // A share group moves to the log start by itself.
+			f.Start = min(f.Start, x.Offset)
 		}
-		m := migrationFor(&migrations, p.Group)
-		m.Changes = append(m.Changes, changeOf(ToStart, p.Commit, start))
-		p.Offset = start
-		m.Offsets, m.Raised = append(m.Offsets, p.Commit), m.Raised+1
-	}
-	return migrations
+		return f
+	})
+}
+
+// hasChosenPositions reports whether the group runs, and was refused only the offsets of partitions in which it has none.
+func (m GroupMigration) hasChosenPositions() bool {
+	isRaised := slices.ContainsFunc(m.Changes, func(c Change) bool { return c.Kind != resume.Unstarted })
+	return !isRaised && m.Error != nil && m.Error.Cause == mirrorsource.HasMembers
 }
 
 // fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the

@@ -286,16 +286,7 @@ func (w Failback) addStarts(ctx context.Context, groups failback.Groups, migrati
 	if err != nil {
 		return err
 	}
-	groups.AddStarts(migrations, starts)
-	for _, m := range migrations {
-		for _, x := range m.Starts {
-			if x.There == kafka.NoOffset {
-				return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell the start of %s-%d, which group %s needs",
-					x.Topic, x.Partition, m.Group)
-			}
-		}
-	}
-	return nil
+	return groups.AddStarts(migrations, starts)
 }
 
 // checkGroupPermissions adds an obstacle for each group that the user may not commit for at the source. Otherwise

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
@@ -36,7 +37,7 @@ func startTwenty(t *testing.T) (_ fixture.Sites, lose func(start int64)) {
 
 func wantDiverged(t *testing.T, m cutover.GroupMigration, from, to kafka.Offset) {
 	t.Helper()
-	if want := []cutover.Change{{Kind: cutover.Diverged, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
+	if want := []cutover.Change{{Kind: resume.Diverged, Topic: "orders", From: from, To: to}}; !slices.Equal(m.Changes, want) {
 		t.Errorf("want a line for %d, which becomes %d: %+v, %v", from, to, m, m.Error)
 	}
 }
@@ -74,7 +75,7 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			}
 			wantDiverged(t, plan.Groups[0], 20, want)
 			s.WantPosition("billing", "orders", int64(want))
-			s.WantPosition("early", "orders", 8)
+			s.WantPosition("early", "orders", max(8, start)) // below the log start, "latest" would skip everything
 		})
 	}
 }

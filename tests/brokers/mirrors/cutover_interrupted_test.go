@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/cutover"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -202,7 +203,7 @@ func TestSteps_DroppedMetadataHasALine(t *testing.T) {
 		if err := kadm.NewClient(s.Target.Admin).CommitAllOffsets(t.Context(), "billing", offsets); err != nil {
 			t.Fatal(err)
 		}
-		want := []cutover.Change{{Kind: cutover.NoMetadata, Topic: "orders", From: 4, To: 4}}
+		want := []cutover.Change{{Kind: resume.NoMetadata, Topic: "orders", From: 4, To: 4}}
 		if m := moveGroup(s, "billing"); !slices.Equal(m.Changes, want) {
 			t.Errorf("%+v", m)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/tests/harness/brokertest"
@@ -137,7 +138,7 @@ func TestBorder_AChainInTheWrongOrder(t *testing.T) {
 		s.Source.SeekGroup("billing", "a", 12)
 		p := s.WantPromoted(fixture.Planned)
 		s.WantPosition("billing", "a", 10)
-		want := []cutover.Change{{Kind: cutover.Limited, Topic: "a", From: 12, To: 10}}
+		want := []cutover.Change{{Kind: resume.Limited, Topic: "a", From: 12, To: 10}}
 		if len(p.Groups) != 1 || !slices.Equal(p.Groups[0].Changes, want) {
 			t.Errorf("%+v", p.Groups)
 		}

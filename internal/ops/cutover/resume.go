@@ -1,0 +1,153 @@
+package cutover
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
+	"holdfast/internal/ops"
+	"holdfast/internal/protocol/kafka"
+)
+
+// decide asks where the group resumes in x's partition, and records the result. An offset that the group has already
+// reached stays in the migration, so that its coordinator can report a higher offset or other metadata.
+func (m *GroupMigration) decide(x mirrorsource.Commit, f resume.Facts) {
+	step := resume.Decide(f)
+	switch step.Action {
+	case resume.Wait:
+		m.Error = cmp.Or(m.Error, errNoStart(x))
+	case resume.Refuse:
+		m.Error = cmp.Or(m.Error, errMembersHere)
+	case resume.Commit:
+		m.Raised++
+	}
+	if x.Offset == resume.None {
+		x.Offset = f.Current
+	}
+	if step.Why != "" {
+		m.Changes = append(m.Changes, Change{Kind: step.Why, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: step.To})
+	}
+	if step.To != resume.None && step.Why != resume.Unproven && !f.IsStandby { // Sync rounds commit a standby's offsets.
+		x.Offset = step.To
+		m.Offsets = append(m.Offsets, x)
+	}
+}
+
+func errNoStart(x mirrorsource.Commit) *mirrorsource.Error {
+	return mirrorsource.Errorf(mirrorsource.NoLeader, "it must begin at the start of %s, which has no leader, or is not copied yet",
+		at(x.Topic, x.Partition))
+}
+
+// groupsOf collects local offsets by group.
+func groupsOf(positions []mirrorcall.GroupOffset) map[string]mirrorsource.Group {
+	groups := map[string]mirrorsource.Group{}
+	for _, p := range positions {
+		groups[p.Group] = mirrorsource.Group{Name: p.Group, Commits: append(groups[p.Group].Commits, p.Commit)}
+	}
+	return groups
+}
+
+// resumeLocal returns the migrations of the groups that have the local offsets `positions`.
+func resumeLocal(positions []mirrorcall.GroupOffset, count func(topic string) int,
+	factsOf func(group string, x mirrorsource.Commit) resume.Facts) (migrations []GroupMigration) {
+	for _, g := range slices.SortedFunc(maps.Values(groupsOf(positions)), byName) {
+		m := GroupMigration{Group: g.Name, Offsets: []mirrorsource.Commit{}}
+		for _, x := range resume.WithMissing(g.Commits, count) {
+			m.decide(x, factsOf(g.Name, x))
+		}
+		migrations = append(migrations, m)
+	}
+	return slices.DeleteFunc(migrations, GroupMigration.isEmpty)
+}
+
+func (m GroupMigration) isEmpty() bool { return m.Error == nil && len(m.Offsets)+len(m.Changes) == 0 }
+
+// partitionCount includes the partitions that were added after a promotion.
+func (c topicSet) partitionCount(name string) int {
+	return max(len(c[name].Partitions), len(c[name].Failback.Epochs))
+}
+
+// resumeGroups replaces the source's offsets in the migrations that have no error by those at which the groups resume here.
+// Only promoted topics are compared with the source again. A mirror has passed its own divergence check, but a promoted
+// topic's late records may not have been detected yet.
+func (l Link) resumeGroups(ctx context.Context, here topicSet, migrations []GroupMigration, active map[string]bool) error {
+	var names []string
+	var all []*history
+	traced := map[kafka.TopicPartition]*history{}
+	for _, m := range migrations {
+		for _, x := range m.Offsets {
+			t, place := here[x.Topic], at(x.Topic, x.Partition)
+			names = append(names, x.Topic)
+			if m.Error == nil && !t.IsCopying() && here.end(x) != resume.None && traced[place] == nil {
+				traced[place] = historyOf(t, x.Partition)
+				all = append(all, traced[place])
+			}
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	l.trace(ctx, all)
+	local, err := l.groupOffsets(ctx, here.among(names))
+	logs, noLogs := l.logRanges(ctx, here, here.among(names))
+	current := groupsOf(slices.DeleteFunc(local, func(p mirrorcall.GroupOffset) bool { return p.Deleted }))
+	for i, m := range migrations {
+		if m.Error == nil {
+			migrations[i].resume(here, logs, traced, current[m.Group], active[m.Group])
+		}
+	}
+	return cmp.Or(err, noLogs)
+}
+
+func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mirror.Span, traced map[kafka.TopicPartition]*history,
+	current mirrorsource.Group, hasMembers bool) {
+	all := resume.WithMissing(m.Offsets, here.partitionCount)
+	m.Offsets = []mirrorsource.Commit{}
+	for _, x := range all {
+		place, isStandby := at(x.Topic, x.Partition), here[x.Topic].Phase == standbyPhase
+		log, isKnown := logs[place]
+		f := resume.Facts{Offset: x.Offset, Current: current.OffsetAt(x.Topic, x.Partition), Start: resume.None, End: here.end(x),
+			SharedBelow: divergedFrom(here[x.Topic], x.Partition), IsStandby: isStandby, HasMembers: hasMembers && !isStandby}
+		if isKnown {
+			f.Start = log.From
+		}
+		if x.Offset == resume.None {
+			f.End = log.To
+		} else if h := traced[place]; h != nil {
+			f.SharedBelow, m.Error = min(f.SharedBelow, h.safeHere()), cmp.Or(m.Error, h.uncompared())
+		}
+		if x.Offset != resume.None || !isStandby { // The sync rounds report a standby's missing offsets.
+			m.decide(x, f)
+		}
+	}
+}
+
+// logRanges returns the ranges of the topics' local partitions. A partition whose log start is not known has no entry.
+// A mirror is about to follow the source's log start offset, but it keeps unchecked records.
+func (l Link) logRanges(ctx context.Context, here topicSet, topics []string) (map[kafka.TopicPartition]mirror.Span, error) {
+	logs := map[kafka.TopicPartition]mirror.Span{}
+	mirrors := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !here[name].IsCopying() })
+	promoted := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return here[name].IsCopying() })
+	if len(promoted) > 0 {
+		endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn) // On an error, no leader reports its log.
+		leaders, _ := readLeaders(ctx, endpoints, promoted)
+		for x, p := range leaders {
+			logs[x] = mirror.Span{From: p.LogStart, To: p.HighWatermark}
+		}
+	}
+	starts, err := l.offsets(ctx, mirrors, mirrorsource.Start)
+	for _, name := range mirrors {
+		for _, p := range here[name].Partitions {
+			start := min(starts.Of(name, p.Partition), divergedFrom(here[name], p.Partition))
+			if p.State != mirrorcall.Unknown && start != kafka.NoOffset && start <= p.End {
+				logs[at(name, p.Partition)] = mirror.Span{From: max(start, p.Start), To: max(p.End, p.SourceEnd)}
+			}
+		}
+	}
+	return logs, err
+}
