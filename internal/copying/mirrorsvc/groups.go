@@ -1,6 +1,7 @@
 package mirrorsvc
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -30,6 +31,8 @@ const (
 	// loadTries is the number of attempts at a group coordinator that is still loading, for example right after
 	// __consumer_offsets was created.
 	loadTries = 20
+	// coordinatorsMax limits how many coordinators one call tries for a group whose coordinator keeps changing.
+	coordinatorsMax = 5
 	// coordinatorWait is the timeout for one call to this broker's group coordinator.
 	coordinatorWait = requestTimeout / 2
 )
@@ -37,39 +40,64 @@ const (
 // commit sends the offsets in call.Commits to the groups' coordinators in this cluster, and returns one result per
 // group, in the same order.
 func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.CommitResult {
-	results := make([]mirrorcall.CommitResult, len(call.Commits))
-	fail := func(at []int, why *mirrorsource.Error) {
-		for _, i := range at {
-			results[i] = mirrorcall.CommitResult{Group: call.Commits[i].Name, Error: why}
-		}
-	}
 	offsets, err := s.offsetsTopic(ctx, len(call.Commits) > 0)
-	byBroker := map[kafka.BrokerID][]int{}
-	for i, g := range call.Commits {
-		if err != nil {
-			fail([]int{i}, mirrorsource.ErrorOf(err))
-			continue
-		}
-		home := offsets.Partitions[groupsvc.PartitionOf(g.Name, len(offsets.Partitions))]
-		byBroker[home.Leader] = append(byBroker[home.Leader], i)
+	if err != nil {
+		return failedCommits(call.Commits, mirrorsource.ErrorOf(err))
 	}
-	parallel.Entries(byBroker, func(to kafka.BrokerID, all []int) {
-		for at := range slices.Chunk(all, groupsAtOnce) {
-			part := call
-			part.Commits = nil
-			for _, i := range at {
-				part.Commits = append(part.Commits, call.Commits[i])
-			}
-			answer := s.call(ctx, to, part)
-			if answer.Error != nil || len(answer.CommitResults) != len(at) {
-				fail(at, mirrorsource.Errorf(mirrorsource.Failed, "its coordinator here has not answered: %v", answer.Error))
-				continue
-			}
-			for n, i := range at {
-				results[i] = answer.CommitResults[n]
+	coordinatorOf := func(group string) kafka.BrokerID {
+		now := cmp.Or(s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic), offsets)
+		return now.Partitions[groupsvc.PartitionOf(group, len(now.Partitions))].Leader
+	}
+	return atCoordinators(call.Commits, coordinatorOf, func(to kafka.BrokerID, groups []mirrorsource.Group) []mirrorcall.CommitResult {
+		part := call
+		part.Commits = groups
+		answer := s.call(ctx, to, part)
+		if answer.Error != nil || len(answer.CommitResults) != len(groups) {
+			why := mirrorsource.Errorf(mirrorsource.Failed, "its coordinator here has not answered: %v", answer.Error)
+			return failedCommits(groups, why)
+		}
+		return answer.CommitResults
+	})
+}
+
+func failedCommits(groups []mirrorsource.Group, why *mirrorsource.Error) (results []mirrorcall.CommitResult) {
+	for _, g := range groups {
+		results = append(results, mirrorcall.CommitResult{Group: g.Name, Error: why})
+	}
+	return results
+}
+
+// atCoordinators sends the groups to their coordinators in batches, and returns one result per group. It looks the
+// coordinators up again for each batch, because a former one takes seconds to fail a batch. A group that fails while its
+// coordinator changes is sent to the new one.
+func atCoordinators(groups []mirrorsource.Group, coordinatorOf func(group string) kafka.BrokerID,
+	send func(kafka.BrokerID, []mirrorsource.Group) []mirrorcall.CommitResult) []mirrorcall.CommitResult {
+	results, isDone := make([]mirrorcall.CommitResult, len(groups)), make([]bool, len(groups))
+	for try := 1; slices.Contains(isDone, false); try++ {
+		byBroker := map[kafka.BrokerID][]int{}
+		for i, g := range groups {
+			if !isDone[i] {
+				to := coordinatorOf(g.Name)
+				byBroker[to] = append(byBroker[to], i)
 			}
 		}
-	})
+		parallel.Entries(byBroker, func(to kafka.BrokerID, all []int) {
+			hasMoved := func(i int) bool { return try < coordinatorsMax && coordinatorOf(groups[i].Name) != to }
+			for at := range slices.Chunk(all, groupsAtOnce) {
+				at = slices.DeleteFunc(at, hasMoved)
+				if len(at) == 0 {
+					continue
+				}
+				var batch []mirrorsource.Group
+				for _, i := range at {
+					batch = append(batch, groups[i])
+				}
+				for n, result := range send(to, batch) {
+					results[at[n]], isDone[at[n]] = result, result.Error == nil || !hasMoved(at[n])
+				}
+			}
+		})
+	}
 	return results
 }
 
