@@ -64,19 +64,17 @@ func TestMirror_AGroupMovesBackToTheStartOfAPartitionWithoutItsOffset(t *testing
 
 func TestMirror_AGroupOfAMirrorBeginsAtTheStartOfAPartitionWithoutItsOffset(t *testing.T) {
 	t.Parallel()
-	for name, steps := range map[string][]string{
-		"forced promotion": {"mirror promote old --force -y"},
-		"new copy":         {"topic delete t -y", "mirror create old --topics t -y"},
-	} {
+	for name, step := range map[string]string{"forced promotion": "promote old --force -y", "new copy": "create old --topics t -y"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := startGrown(t)
 			s.new.mirror("create old --topics t -y").want(t, 0)
 			s.new.mirror("promote old --idle 0s --dry-run").want(t, 0) // waits for the copy
 			s.new.run("group seek g --topic t -p 0 --to 5 -y").want(t, 0)
-			for _, step := range steps {
-				s.new.run(step).want(t, 0)
+			if name == "new copy" {
+				s.new.run("topic delete t -y").want(t, 0)
 			}
+			s.new.mirror(step).want(t, 0, "t-1", "reads the partition from its start here")
 			s.new.mirror("promote old --idle 0s --dry-run").want(t, 0)
 			wantGrownPartition(s.new)
 		})
