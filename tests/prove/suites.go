@@ -167,6 +167,7 @@ var suites = []suite{
 	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NothingIsLost$"}},
 	{name: "mirror", pkg: "./tests/compat/mirror", tags: "rig", full: 30 * time.Minute, parallel: 3},
+	{name: "copies", pkg: "./tests/compat/copies", tags: "rig", full: 15 * time.Minute},
 	{name: "kerberos", pkg: "./tests/compat/kerberos", tags: "rig", full: 20 * time.Minute, parallel: 3},
 	{name: "settings", pkg: "./tests/compat/settings", tags: "rig", full: 10 * time.Minute},
 	{name: "shares", pkg: "./tests/compat/shares", tags: "rig", full: 15 * time.Minute},
