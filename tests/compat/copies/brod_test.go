@@ -17,14 +17,14 @@ import (
 // readLikeBrod does a job by the rules of brod 4.6. It fetches one partition at a time with min_bytes 0. It takes an empty
 // response below the last stable offset for a gap, and continues at the next offset. It commits the offset after the last record.
 func readLikeBrod(ctx context.Context, j job) error {
-	committed, err := j.at.admin.FetchOffsets(ctx, j.group())
+	committed, err := j.committed(ctx)
 	if err != nil {
 		return err
 	}
 	var processed kadm.Offsets
 	for _, topic := range j.topics() {
 		seen := j.seen[topic]
-		seen.position = committed[topic][0].At
+		seen.position = max(committed[topic], 0)
 		for done := false; !done; {
 			f, err := fetch(ctx, j.at.client, topic, seen.position, true)
 			switch {
@@ -33,7 +33,11 @@ func readLikeBrod(ctx context.Context, j job) error {
 				if err != nil {
 					return err
 				}
-				seen.position = starts[topic][0].Offset
+				start := starts[topic][0].Offset
+				if seen.position >= start {
+					return fmt.Errorf("offset %d of %s is out of range, but the log starts at %d", seen.position, topic, start)
+				}
+				seen.position = start
 				continue
 			case kerr.IsRetriable(err):
 				time.Sleep(100 * time.Millisecond)

@@ -82,13 +82,12 @@ func (s setup) read(run string, clients programs) map[subject]outcome {
 	outcomes := map[subject]outcome{}
 	for _, ofClient := range jobs {
 		for _, j := range ofClient {
-			committed, err := j.at.admin.FetchOffsets(within(s.t), j.group())
+			committed, err := j.committed(within(s.t))
 			must(s.t, err)
-			must(s.t, committed.Error())
 			for _, h := range histories {
 				topic := topicOf(j.place, h)
 				outcomes[subject{run, j.reader.name, j.place, h.name}] = outcome{strings.Join(j.seen[topic].events, " "),
-					j.seen[topic].position, committed[topic][0].At}
+					j.seen[topic].position, committed[topic]}
 			}
 		}
 	}

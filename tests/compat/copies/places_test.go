@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
@@ -24,7 +26,10 @@ type cluster struct {
 }
 
 func connect(t *testing.T, addr string) *cluster {
-	cl := rig.NewClient(t, addr, kgo.ManualFlushing())
+	// OffsetFetch 10 has only topic ids, which the client fails to resolve if another goroutine prunes its metadata cache.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 9)
+	cl := rig.NewClient(t, addr, kgo.ManualFlushing(), kgo.MaxVersions(versions))
 	return &cluster{addr: addr, client: cl, admin: kadm.NewClient(cl)}
 }
 

@@ -3,6 +3,8 @@
 package copies_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/tests/harness/rig"
@@ -85,6 +88,17 @@ func (j job) topics() (topics []string) {
 		topics = append(topics, topicOf(j.place, h))
 	}
 	return topics
+}
+
+// committed returns the group's offset in each topic, or -1.
+func (j job) committed(ctx context.Context) (map[string]int64, error) {
+	fetched, err := j.at.admin.FetchOffsets(ctx, j.group())
+	offsets := map[string]int64{}
+	for _, topic := range j.topics() {
+		offsets[topic] = -1
+	}
+	fetched.Each(func(o kadm.OffsetResponse) { offsets[o.Topic] = o.At })
+	return offsets, errors.Join(err, fetched.Error())
 }
 
 // add notes a record whose content is in the form of contentOf.
