@@ -70,7 +70,7 @@ var differences = []difference{
 }
 
 // raised are the places in which a group's offset is raised to the log start offset when it is copied.
-var raised = []string{restored, attached}
+var raised = []string{mirror, promoted, promotedEvicted, restored, attached}
 
 // noPosition is librdkafka's position until it has returned a record or passed a marker.
 const noPosition = -1001
