@@ -114,11 +114,11 @@ func (g Groups) Choose() (c GroupPlan) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
 		isBound := isNamed || g.readsFailbackTopic(h) || g.readsFailbackTopic(t)
-		m := g.resetOf(name, h, t, isBound)
+		m := g.resetOf(name, here, there, isBound)
 		if isBound {
-			g.addDigests(ofBound, h, mirrorsource.Group{})
+			g.addDigests(ofBound, h, nil)
 		} else if h.Members == 0 && t.Error == nil {
-			g.addDigests(ofOthers, h, t)
+			g.addDigests(ofOthers, h, there)
 		}
 		refuse := func(cause mirrorsource.Cause, text string) {
 			c.Obstacles = append(c.Obstacles, Obstaclef(cause, "group "+name, "%s", text))
@@ -174,10 +174,10 @@ func offsetDigests(x mirrorsource.Group) map[string]uint64 {
 
 // addDigests adds a group's offset digests to `into` for each topic in which the group is not ahead at the source,
 // or whose stored digest still matches.
-func (g Groups) addDigests(into map[string][]uint64, here, there mirrorsource.Group) {
+func (g Groups) addDigests(into map[string][]uint64, here mirrorsource.Group, there mirrorsource.GroupIndex) {
 	isFurther := map[string]bool{}
 	for _, c := range here.Commits {
-		isFurther[c.Topic] = isFurther[c.Topic] || there.OffsetAt(c.Topic, c.Partition) > c.Offset
+		isFurther[c.Topic] = isFurther[c.Topic] || there.OffsetAt(here.Name, c.Topic, c.Partition) > c.Offset
 	}
 	for topic, mark := range offsetDigests(here) {
 		if !isFurther[topic] || slices.Contains(g.GroupDigests[topic], mark) {
@@ -207,18 +207,17 @@ func unknown(x mirrorsource.Group) *mirrorsource.Error {
 // are only raised. In promoted topics they are set, unless the group is known to have continued at the source. If
 // isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
 // has the records.
-func (g Groups) resetOf(name string, here, there mirrorsource.Group, isBound bool) GroupReset {
-	m, marks := GroupReset{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetDigests(here)
-	for _, c := range slices.SortedFunc(slices.Values(here.Commits), mirrorsource.ByPartition) {
-		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: there.OffsetAt(c.Topic, c.Partition),
-			Metadata: c.Metadata}
+func (g Groups) resetOf(name string, here, there mirrorsource.GroupIndex, isBound bool) GroupReset {
+	h, t := here[name], there[name]
+	m, marks := GroupReset{Group: name, Share: h.IsShare(), Offsets: []Offset{}}, offsetDigests(h)
+	for _, c := range h.Commits {
+		was := there.OffsetAt(name, c.Topic, c.Partition)
+		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: was, Metadata: c.Metadata}
 		state, shared := g.Topics[c.Topic], g.Shared.Of(c.Topic, c.Partition)
-		if state == Stays {
-			m.Left = append(m.Left, c.Topic)
-		}
 		hasGoneOn := state == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
 		f := resume.Facts{Offset: x.Here, Current: x.Was, End: resume.Unbounded, SharedBelow: resume.Unbounded, MayLower: !hasGoneOn}
 		if state == Stays {
+			m.Left = append(m.Left, c.Topic)
 			f.End, f.MayLower = shared, !hasGoneOn && x.Here < min(x.Was, shared)
 		}
 		if safe, has := g.Safe[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
@@ -246,14 +245,16 @@ func (g Groups) resetOf(name string, here, there mirrorsource.Group, isBound boo
 	}
 	m.Left, m.Unmatched = slices.Compact(m.Left), slices.Compact(m.Unmatched)
 	if isBound || len(m.Offsets) > 0 {
-		m.Subscribed = missingSubscriptions(here, there, m.Offsets)
+		m.Subscribed = missingSubscriptions(h, t, m.Offsets)
 	}
 	// The source gets the added partitions only during the failback, so their logs start at 0.
-	both := mirrorsource.Group{Commits: slices.Concat(here.Commits, there.Commits)}
+	reads := map[string]bool{}
+	for _, c := range slices.Concat(h.Commits, t.Commits) {
+		reads[c.Topic] = true
+	}
 	for _, at := range g.Added {
-		reads := slices.ContainsFunc(both.Commits, func(c mirrorsource.Commit) bool { return c.Topic == at.Topic })
-		if reads && !here.IsShare() && !there.IsShare() {
-			_ = m.addStart(at, both.OffsetAt(at.Topic, at.Partition), 0) // It fails only for an unknown start.
+		if reads[at.Topic] && !m.Share && !t.IsShare() { // addStart fails only for an unknown start.
+			_ = m.addStart(at, max(here.OffsetAt(name, at.Topic, at.Partition), there.OffsetAt(name, at.Topic, at.Partition)), 0)
 		}
 	}
 	return m

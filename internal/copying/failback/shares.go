@@ -59,7 +59,7 @@ func (g Groups) AddStarts(resets []GroupReset, starts mirrorsource.Offsets) (err
 			for index, start := range starts[topic] {
 				at := kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(index)}
 				if !decided[at] && !slices.Contains(m.Unmatched, topic) {
-					err = cmp.Or(err, m.addStart(at, there[m.Group].OffsetAt(topic, at.Partition), start))
+					err = cmp.Or(err, m.addStart(at, there.OffsetAt(m.Group, topic, at.Partition), start))
 				}
 			}
 		}

@@ -101,7 +101,7 @@ func (r *Round) Lower(now []mirrorsource.Group) {
 	for i, g := range r.groups {
 		r.groups[i] = mirrorsource.Group{Name: g.Name, Error: cmp.Or(g.Error, byName[g.Name].Error)}
 		for _, c := range g.Commits {
-			c.Offset = min(c.Offset, byName[g.Name].OffsetAt(c.Topic, c.Partition))
+			c.Offset = min(c.Offset, byName.OffsetAt(g.Name, c.Topic, c.Partition))
 			if c.Offset != kafka.NoOffset {
 				r.groups[i].Commits = append(r.groups[i].Commits, c)
 			}

@@ -192,21 +192,25 @@ func ByPartition(a, b Commit) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// OffsetAt returns the group's offset in a partition, or NoOffset.
-func (g Group) OffsetAt(topic string, index kafka.PartitionIndex) kafka.Offset {
-	if i := slices.IndexFunc(g.Commits, func(c Commit) bool { return c.Partition == index && c.Topic == topic }); i >= 0 {
-		return g.Commits[i].Offset
-	}
-	return kafka.NoOffset
-}
+// GroupIndex holds groups by their names. ByName builds it, and sorts each group's commits with ByPartition.
+type GroupIndex map[string]Group
 
-// ByName indexes groups by their names.
-func ByName(groups []Group) map[string]Group {
-	all := map[string]Group{}
+// ByName indexes groups. It does not change them.
+func ByName(groups []Group) GroupIndex {
+	all := GroupIndex{}
 	for _, g := range groups {
+		g.Commits = slices.SortedFunc(slices.Values(g.Commits), ByPartition)
 		all[g.Name] = g
 	}
 	return all
+}
+
+// OffsetAt returns a group's offset in a partition, or NoOffset.
+func (x GroupIndex) OffsetAt(group, topic string, index kafka.PartitionIndex) kafka.Offset {
+	if i, found := slices.BinarySearchFunc(x[group].Commits, Commit{Topic: topic, Partition: index}, ByPartition); found {
+		return x[group].Commits[i].Offset
+	}
+	return kafka.NoOffset
 }
 
 // IsShare reports whether the group's subscriptions or offsets show that it is a share group.

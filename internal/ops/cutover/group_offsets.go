@@ -109,10 +109,12 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) error {
 	highest := map[kafka.TopicPartition]kafka.Offset{}
 	for _, m := range migrations {
+		isAtStart := map[kafka.TopicPartition]bool{}
+		for _, c := range m.Changes {
+			isAtStart[at(c.Topic, c.Partition)] = c.To > c.From
+		}
 		for _, x := range m.Offsets {
-			place := at(x.Topic, x.Partition)
-			isAtStart := slices.ContainsFunc(m.Changes, func(c Change) bool { return at(c.Topic, c.Partition) == place && c.To > c.From })
-			if !isAtStart {
+			if place := at(x.Topic, x.Partition); !isAtStart[place] {
 				highest[place] = max(highest[place], x.Offset)
 			}
 		}
@@ -138,14 +140,14 @@ func (l Link) expectInherited(ctx context.Context, migrations []GroupMigration) 
 // inherited computes the offsets that groups inherit from deleted mirrors. The new mirrors will have the source's logs, of
 // which a group has also read everything below its offset at the source.
 func inherited(left []mirrorcall.GroupOffset, there sourceSnapshot, known histories) []GroupMigration {
-	limits := slices.Clone(left)
+	limits, source := slices.Clone(left), mirrorsource.ByName(there.groups)
 	for i, p := range left {
-		limits[i].Offset = max(known.safeThere(p), there.group(p.Group).OffsetAt(p.Topic, p.Partition))
+		limits[i].Offset = max(known.safeThere(p), source.OffsetAt(p.Group, p.Topic, p.Partition))
 	}
 	shared, count := groupsOf(limits), func(topic string) int { return len(there.starts[topic]) }
 	return resumeLocal(left, count, func(group string, x mirrorsource.Commit) resume.Facts {
 		return resume.Facts{Offset: x.Offset, Current: resume.None, Start: there.starts.Of(x.Topic, x.Partition),
-			End: there.ends.Of(x.Topic, x.Partition), SharedBelow: shared[group].OffsetAt(x.Topic, x.Partition)}
+			End: there.ends.Of(x.Topic, x.Partition), SharedBelow: shared.OffsetAt(group, x.Topic, x.Partition)}
 	})
 }
 
@@ -212,23 +214,20 @@ func (l Link) Leads(ctx context.Context, topics TopicSelector) ([]Lead, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = stillAtSource(all, there.cluster)
-	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.GroupOffset) bool {
-		return p.Offset <= there.group(p.Group).OffsetAt(p.Topic, p.Partition)
-	})
-	return leadsOf(all, there, active, l.historiesOf(ctx, further))
+	all, source := stillAtSource(all, there.cluster), mirrorsource.ByName(there.groups)
+	isBehind := func(p mirrorcall.GroupOffset) bool { return p.Offset <= source.OffsetAt(p.Group, p.Topic, p.Partition) }
+	return leadsOf(all, source, active, l.historiesOf(ctx, slices.DeleteFunc(slices.Clone(all), isBehind)))
 }
 
-func leadsOf(positions []mirrorcall.GroupOffset, there sourceSnapshot, active map[string]bool, known histories) ([]Lead, error) {
+func leadsOf(positions []mirrorcall.GroupOffset, there mirrorsource.GroupIndex, active map[string]bool, known histories) ([]Lead, error) {
 	leads := []Lead{}
 	for _, p := range positions {
-		g := there.group(p.Group)
-		if why := (topicSet{p.Topic: {Name: p.Topic}}).unknown(g); why != nil {
-			return nil, failure.WithFix(fmt.Errorf("group %s: %w", display.Clean(g.Name), why),
+		if why := (topicSet{p.Topic: {Name: p.Topic}}).unknown(there[p.Group]); why != nil {
+			return nil, failure.WithFix(fmt.Errorf("group %s: %w", display.Clean(p.Group), why),
 				"Stop the group at the source, and ask again.")
 		}
-		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Source: g.OffsetAt(p.Topic, p.Partition),
-			Share: p.Share, Deleted: p.Deleted, Running: active[p.Group]}
+		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Share: p.Share, Deleted: p.Deleted,
+			Source: there.OffsetAt(p.Group, p.Topic, p.Partition), Running: active[p.Group]}
 		if x.Here > x.Source {
 			x.Unverified = x.Here > known.safeThere(p)
 			x.Uncompared = x.Unverified && known.of(p).uncompared() != nil

@@ -135,7 +135,7 @@ func TestMove_StaysWithinTheCopy(t *testing.T) {
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
 	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"},
 		{Topic: "other", Offset: 1}, {Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
-	m.resume(here, nil, nil, mirrorsource.Group{}, false)
+	m.resume(here, nil, nil, nil, false)
 	want := []mirrorsource.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
 	changes := []Change{{resume.Limited, "copying", 0, 100, 95}, {resume.Limited, "promoted", 0, 12, 10},
 		{resume.LeftOut, "promoted", 1, 3, kafka.NoOffset}}

@@ -44,12 +44,12 @@ func errNoStart(x mirrorsource.Commit) *mirrorsource.Error {
 }
 
 // groupsOf collects local offsets by group.
-func groupsOf(positions []mirrorcall.GroupOffset) map[string]mirrorsource.Group {
+func groupsOf(positions []mirrorcall.GroupOffset) mirrorsource.GroupIndex {
 	groups := map[string]mirrorsource.Group{}
 	for _, p := range positions {
 		groups[p.Group] = mirrorsource.Group{Name: p.Group, Commits: append(groups[p.Group].Commits, p.Commit)}
 	}
-	return groups
+	return mirrorsource.ByName(slices.Collect(maps.Values(groups)))
 }
 
 // resumeLocal returns the migrations of the groups that have the local offsets `positions`.
@@ -98,20 +98,20 @@ func (l Link) resumeGroups(ctx context.Context, here topicSet, migrations []Grou
 	current := groupsOf(slices.DeleteFunc(local, func(p mirrorcall.GroupOffset) bool { return p.Deleted }))
 	for i, m := range migrations {
 		if m.Error == nil {
-			migrations[i].resume(here, logs, traced, current[m.Group], active[m.Group])
+			migrations[i].resume(here, logs, traced, current, active[m.Group])
 		}
 	}
 	return cmp.Or(err, noLogs)
 }
 
 func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mirror.Span, traced map[kafka.TopicPartition]*history,
-	current mirrorsource.Group, hasMembers bool) {
+	current mirrorsource.GroupIndex, hasMembers bool) {
 	all := resume.WithMissing(m.Offsets, here.partitionCount)
 	m.Offsets = []mirrorsource.Commit{}
 	for _, x := range all {
 		place, isStandby := at(x.Topic, x.Partition), here[x.Topic].Phase == standbyPhase
 		log, isKnown := logs[place]
-		f := resume.Facts{Offset: x.Offset, Current: current.OffsetAt(x.Topic, x.Partition), Start: resume.None, End: here.end(x),
+		f := resume.Facts{Offset: x.Offset, Current: current.OffsetAt(m.Group, x.Topic, x.Partition), Start: resume.None, End: here.end(x),
 			SharedBelow: divergedFrom(here[x.Topic], x.Partition), IsStandby: isStandby, HasMembers: hasMembers && !isStandby}
 		if isKnown {
 			f.Start = log.From
