@@ -221,7 +221,7 @@ func (g Groups) resetOf(name string, here, there mirrorsource.GroupIndex, isBoun
 			f.End, f.MayLower = shared, !hasGoneOn && x.Here < min(x.Was, shared)
 		}
 		if safe, has := g.Safe[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
-			f.Start, f.SharedBelow = safe.Start, safe.SharedBelow
+			f.Start, f.SharedBelow = safe.Start, max(safe.SharedBelow, was) // The group has read the source's own records below `was`.
 		}
 		switch step := resume.Decide(f); {
 		case state == Differs:
