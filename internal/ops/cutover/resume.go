@@ -113,7 +113,9 @@ func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mir
 		log, isKnown := logs[place]
 		f := resume.Facts{Offset: x.Offset, Current: current.OffsetAt(m.Group, x.Topic, x.Partition), Start: resume.None, End: here.end(x),
 			SharedBelow: divergedFrom(here[x.Topic], x.Partition), IsStandby: isStandby, HasMembers: hasMembers && !isStandby}
-		if isKnown {
+		if copied := here[x.Topic].Partitions; isKnown && len(copied) > 0 && max(x.Offset, f.Current) != resume.None {
+			f.Start = copied[x.Partition].Start // The mirror may keep records for the group that the source has deleted.
+		} else if isKnown {
 			f.Start = log.From
 		}
 		if x.Offset == resume.None {
