@@ -61,7 +61,7 @@ var changeTexts = map[resume.Reason]string{
 	resume.Diverged:   "offset %d becomes %d, because the two sides may have different records between them",
 	resume.Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
 		"skips those that took their place: to be sure, `group seek` it to the start",
-	resume.Unstarted: "the group has no offset at the source, and reads the partition from its start here, offset %[2]d",
+	resume.Unstarted: "the group has no offset, and reads the partition from its start here, offset %[2]d, unless it is running",
 }
 
 // String describes the change in one line.

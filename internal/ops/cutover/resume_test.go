@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -30,6 +31,19 @@ func TestResume_AGroupKeepsTheRecordsThatOnlyTheMirrorHas(t *testing.T) {
 		m.resume(here, logs, nil, mirrorsource.ByName([]mirrorsource.Group{{Name: "g", Commits: c.current}}), false)
 		if m.Error != nil || !slices.Equal(m.Offsets, c.want) {
 			t.Errorf("%s: offsets = %v, %v, want %v", name, m.Offsets, m.Error, c.want)
+		}
+	}
+}
+
+func TestToStarts_LeavesTheMissingOffsetsOfARunningGroupAlone(t *testing.T) {
+	topics := []mirrorcall.Topic{{Name: "t", Phase: "mirror", Partitions: []mirrorcall.Progress{{End: 9}, {Partition: 1, End: 9}}}}
+	logs := leaderStatuses{at("t", 0): {LogStart: 3, HighWatermark: 9}, at("t", 1): {LogStart: 3, HighWatermark: 9}}
+	raised, unstarted := Change{resume.Raised, "t", 0, 1, 3}, Change{resume.Unstarted, "t", 1, resume.None, 3}
+	for isRunning, want := range map[bool][]Change{false: {raised, unstarted}, true: {raised}} {
+		positions := []mirrorcall.GroupOffset{{Group: "g", Commit: mirrorsource.Commit{Topic: "t", Offset: 1}}}
+		got := toStarts(positions, topics, logs, map[string]bool{"g": isRunning})
+		if len(got) != 1 || got[0].Error != nil || !slices.Equal(got[0].Changes, want) {
+			t.Errorf("running = %v: migrations = %+v, want the changes %v", isRunning, got, want)
 		}
 	}
 }

@@ -41,7 +41,8 @@ func (l Link) planRaiseToStarts(ctx context.Context, topics []mirrorcall.Topic) 
 	}
 	endpoints, _ := ops.ListAdminEndpoints(ctx, l.Conn)
 	all, _ := readLeaders(ctx, endpoints, namesOf(topics))
-	return toStarts(positions, topics, all), nil
+	active, _ := l.activeHere(ctx) // The list may lack groups, so their coordinators decide in the end.
+	return toStarts(positions, topics, all, active), nil
 }
 
 // belowStarts returns the migrations that raise local committed offsets to the log start offsets of the topics. The
@@ -54,11 +55,11 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 	if err != nil && l.Conn.Secret.IsZero() {
 		positions, unread, err = l.fetchGroupOffsets(ctx)
 	}
-	return append(toStarts(positions, topics, all), unread...), err
+	return append(toStarts(positions, topics, all, nil), unread...), err
 }
 
 // toStarts returns the migrations that make groups begin at the log start where their offsets are lower or missing.
-func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses) []GroupMigration {
+func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses, active map[string]bool) []GroupMigration {
 	here := topicSetOf(topics)
 	positions = slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool { return p.Deleted || here[p.Topic].Name == "" })
 	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
@@ -69,9 +70,10 @@ func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all
 			isUnproven[at(p.Topic, p.Partition)] = true
 		}
 	}
-	return resumeLocal(positions, here.partitionCount, func(_ string, x mirrorsource.Commit) resume.Facts {
+	return resumeLocal(positions, here.partitionCount, func(group string, x mirrorsource.Commit) resume.Facts {
 		log := all[at(x.Topic, x.Partition)]
-		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: log.HighWatermark}
+		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: log.HighWatermark,
+			HasMembers: active[group] && x.Offset == resume.None} // An offset below the log start is reported for a running group too.
 		if isUnproven[at(x.Topic, x.Partition)] {
 			f.End, f.IsUnproven = here.end(x), true
 		}
