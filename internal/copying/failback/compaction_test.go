@@ -263,7 +263,7 @@ func TestGroups_ConsumersStartAtZeroInAddedPartitions(t *testing.T) {
 		return mirrorsource.Commit{Topic: topic, Partition: partition, Offset: 5}
 	}
 	g := failback.Groups{Topics: map[string]failback.TopicState{"orders": failback.FailsBack, "other": failback.FailsBack},
-		Added: []kafka.TopicPartition{{Topic: "orders", Partition: 1}},
+		Shared: mirrorsource.Offsets{"orders": {5}, "other": {5, 5}}, Partitions: map[string]int{"orders": 2, "other": 2},
 		Here: []mirrorsource.Group{{Name: "lacks", Commits: []mirrorsource.Commit{at("orders", 0)}},
 			{Name: "has", Commits: []mirrorsource.Commit{at("orders", 0), at("orders", 1)}},
 			{Name: "unrelated", Commits: []mirrorsource.Commit{at("other", 0)}}},

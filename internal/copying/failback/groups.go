@@ -38,8 +38,8 @@ type Groups struct {
 	Safe map[kafka.TopicPartition]SafeRange
 	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
 	GroupDigests map[string][]uint64
-	// Added holds the partitions that were added to the topics that fail back since their promotion.
-	Added []kafka.TopicPartition
+	// Partitions counts today's partitions of the topics that fail back. Those that Shared lacks were added since the promotion.
+	Partitions map[string]int
 	// Named holds the groups that the operator wants to fail back, even if they read none of the topics that fail
 	// back.
 	Named []string
@@ -114,7 +114,7 @@ func (g Groups) Choose() (c GroupPlan) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
 		isBound := isNamed || g.readsFailbackTopic(h) || g.readsFailbackTopic(t)
-		m := g.resetOf(name, here, there, isBound)
+		m := g.resetOf(name, h, there, isBound)
 		if isBound {
 			g.addDigests(ofBound, h, nil)
 		} else if h.Members == 0 && t.Error == nil {
@@ -206,10 +206,9 @@ func unknown(x mirrorsource.Group) *mirrorsource.Error {
 // resetOf computes the offsets that a group gets at the source. In mirrored topics, which the source owns, offsets
 // are only raised. In promoted topics they are set, unless the group is known to have continued at the source. If
 // isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
-// has the records.
-func (g Groups) resetOf(name string, here, there mirrorsource.GroupIndex, isBound bool) GroupReset {
-	h, t := here[name], there[name]
-	m, marks := GroupReset{Group: name, Share: h.IsShare(), Offsets: []Offset{}}, offsetDigests(h)
+// has the records. h is the group in this cluster, with sorted commits.
+func (g Groups) resetOf(name string, h mirrorsource.Group, there mirrorsource.GroupIndex, isBound bool) GroupReset {
+	m, marks, t := GroupReset{Group: name, Share: h.IsShare(), Offsets: []Offset{}}, offsetDigests(h), there[name]
 	for _, c := range h.Commits {
 		was := there.OffsetAt(name, c.Topic, c.Partition)
 		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: was, Metadata: c.Metadata}
@@ -247,14 +246,10 @@ func (g Groups) resetOf(name string, here, there mirrorsource.GroupIndex, isBoun
 	if isBound || len(m.Offsets) > 0 {
 		m.Subscribed = missingSubscriptions(h, t, m.Offsets)
 	}
-	// The source gets the added partitions only during the failback, so their logs start at 0.
-	reads := map[string]bool{}
-	for _, c := range slices.Concat(h.Commits, t.Commits) {
-		reads[c.Topic] = true
-	}
-	for _, at := range g.Added {
-		if reads[at.Topic] && !m.Share && !t.IsShare() { // addStart fails only for an unknown start.
-			_ = m.addStart(at, max(here.OffsetAt(name, at.Topic, at.Partition), there.OffsetAt(name, at.Topic, at.Partition)), 0)
+	for _, c := range resume.WithMissing(slices.Concat(h.Commits, t.Commits), func(topic string) int { return g.Partitions[topic] }) {
+		// The source gets the added partitions only during the failback, so their logs start at 0.
+		if c.Offset == resume.None && g.Shared.Of(c.Topic, c.Partition) == resume.None && !m.Share && !t.IsShare() {
+			_ = m.addStart(kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}, c.Offset, 0) // It fails only for an unknown start.
 		}
 	}
 	return m

@@ -58,7 +58,8 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 	return append(toStarts(positions, topics, all, nil), unread...), err
 }
 
-// toStarts returns the migrations that make groups begin at the log start where their offsets are lower or missing.
+// toStarts returns the migrations that make groups begin at the log start where their offsets are lower or missing. The missing
+// offsets of `active` groups are left alone.
 func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all leaderStatuses, active map[string]bool) []GroupMigration {
 	here := topicSetOf(topics)
 	positions = slices.DeleteFunc(positions, func(p mirrorcall.GroupOffset) bool { return p.Deleted || here[p.Topic].Name == "" })
@@ -71,12 +72,9 @@ func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all
 		}
 	}
 	return resumeLocal(positions, here.partitionCount, func(group string, x mirrorsource.Commit) resume.Facts {
-		log := all[at(x.Topic, x.Partition)]
-		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: log.HighWatermark,
-			HasMembers: active[group] && x.Offset == resume.None} // An offset below the log start is reported for a running group too.
-		if isUnproven[at(x.Topic, x.Partition)] {
-			f.End, f.IsUnproven = here.end(x), true
-		}
+		log := all[at(x.Topic, x.Partition)] // It is empty if the leader has not answered.
+		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: max(log.HighWatermark, here.end(x)),
+			IsUnproven: isUnproven[at(x.Topic, x.Partition)], HasMembers: active[group] && x.Offset == resume.None}
 		if x.Share { // A share group moves to the log start by itself.
 			f.Start = min(f.Start, x.Offset)
 		}

@@ -236,14 +236,11 @@ func (s *failbackSnapshot) topicStates() (failback.Groups, *mirrorsource.Error) 
 			shared[t.Name], even[t.Name] = t.Ends, t.Failback.GroupDigests
 		}
 	}
-	var added []kafka.TopicPartition
+	counts := map[string]int{}
 	for _, t := range s.topics {
-		all[t.Name] = failback.FailsBack
-		for i := len(t.Ends); i < len(t.Failback.Epochs); i++ {
-			added = append(added, kafka.TopicPartition{Topic: t.Name, Partition: kafka.PartitionIndex(i)})
-		}
+		all[t.Name], shared[t.Name], counts[t.Name] = failback.FailsBack, t.Ends, len(t.Failback.Epochs)
 	}
-	return failback.Groups{Topics: all, Shared: shared, GroupDigests: even, Added: added}, nil
+	return failback.Groups{Topics: all, Shared: shared, GroupDigests: even, Partitions: counts}, nil
 }
 
 // part is one partition of a topic that is being failed back.
