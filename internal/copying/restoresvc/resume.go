@@ -64,7 +64,8 @@ func (p *restorePlanner) planGroups() {
 		if more := len(places) - unstartedPartitionsShown; more > 0 {
 			text += " and " + units.Plural(more, "more partition")
 		}
-		if groups++; groups <= unstartedGroupsShown {
+		groups++
+		if groups <= unstartedGroupsShown {
 			p.warn("group %.300q had no offset in %s, and reads from the start there", g.Name, text)
 		}
 	}

@@ -237,7 +237,8 @@ func (r rule) search() (worlds int, fault string) {
 				}
 				seen[w] = arrival{&level[i], e.name}
 				next = append(next, w)
-				if fault = r.check(w); fault != "" {
+				fault = r.check(w)
+				if fault != "" {
 					for at := seen[w]; at.from != nil; at = seen[*at.from] {
 						fault = at.event + ", " + fault
 					}
