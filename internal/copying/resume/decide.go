@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// None stands for an offset that does not exist or is not known, and Unbounded for a limit that does not apply.
+// None stands for an offset that does not exist or is not known. It is lower than every offset, and Decide relies on that.
+// Unbounded is the End or SharedBelow of a caller that knows no such limit.
 const None, Unbounded = kafka.NoOffset, kafka.Offset(math.MaxInt64)
 
 // Facts describes one group in one partition. All offsets are in the destination's numbering.
