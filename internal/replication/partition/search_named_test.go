@@ -73,6 +73,8 @@ func TestSearch_Limits(t *testing.T) {
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B retry:p", refused)
 	expect(t, "it is also refused after a trim", mutant{},
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
+	expect(t, "the retry of a deleted batch is refused once compacted records are given up", mutant{},
+		"stall:C send:q+ send:q+ compact trim:1+ start:C copy:C force:C", refused)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)
