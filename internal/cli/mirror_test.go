@@ -165,11 +165,11 @@ func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	old.run("topic create orders carts -p 1").want(t, 0)
 	old.produce("orders", numbered(0, 10)).want(t, 0)
 	old.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
-	old.run("topic trim orders -o 6 -y").want(t, 0)
 	p := startCluster(t, brokertest.LoopbackOptions{Secure: true,
 		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)})
 	p.mirror("create old --topics .* -y").want(t, 0)
 	p.mirror("move-group billing --link old -y").want(t, 0)
+	old.run("topic trim orders -o 6 -y").want(t, 0)
 	const line = "group billing: orders-0: offset 2 is raised to 6"
 	p.Await("the copy follows the start", func() bool { return strings.Contains(p.mirror("promote old --force --dry-run").out, line) })
 	p.mirror("promote old --force --dry-run -O json").want(t, 0, `"kind": "raised"`)
