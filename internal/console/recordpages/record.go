@@ -47,7 +47,8 @@ func (p *pages) entryOf(r *console.Request, clip scan.Clip, d scan.Decoders) (ro
 	if errors.Is(err, scan.ErrNoRecord) {
 		return row{}, console.NotFound("partition %d of topic %s has %v", partition, topic.Topic, err)
 	}
-	isEvicted := err == nil && scan.Evicted(r.Context(), topic, scan.Cursor{{Partition: int32(partition), From: offset, To: offset + 1}}) > 0
+	only := scan.Cursor{{Partition: int32(partition), From: offset, To: offset + 1}}
+	isEvicted := err == nil && scan.Evicted(r.Context(), topic, only) > 0
 	return row{Entry: e, Topic: topic.Topic, IsEvicted: isEvicted}, err
 }
 
