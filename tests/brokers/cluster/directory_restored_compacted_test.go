@@ -13,11 +13,12 @@ import (
 
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/brokertest"
+	"holdfast/tests/harness/logtest"
 )
 
 // Broker 2 is restored from a snapshot that has the value of a deleted key. Broker 3 was added to the partition after the
-// tombstone was removed, and is the leader when all brokers lose power. The snapshot is so recent that the voters cannot
-// recognise it.
+// tombstone was removed, and is the leader when all brokers lose power. The voters must recognise the snapshot,
+// although they have restarted too.
 func TestRestored_ADeletedKeyDoesNotReturnBehindANewReplica(t *testing.T) {
 	for name, voters := range map[string][]int32{"of a voter": {2, 3, 4}, "of an observer": {1, 3, 4}} {
 		for _, delay := range []time.Duration{0, 10 * time.Second} {
@@ -27,6 +28,10 @@ func TestRestored_ADeletedKeyDoesNotReturnBehindANewReplica(t *testing.T) {
 		}
 	}
 }
+
+// votersSaveWithin is how long the voters may take to store how far another broker's journal is. They do not recognise a
+// snapshot if all that it lacks was written within this time before the power cut.
+const votersSaveWithin = 12 * time.Second
 
 func restoreDeletedKey(t *testing.T, voters []int32, delay time.Duration) {
 	f := brokertest.Start(t, brokertest.Options{Brokers: 4, Seed: 5007, Settings: []string{"log.cleanup.policy", "compact",
@@ -51,11 +56,13 @@ func restoreDeletedKey(t *testing.T, voters []int32, delay time.Duration) {
 		}
 	}
 	makeLeader(f, c, 3, 1, 2)
+	<-time.After(votersSaveWithin)
 	c.Close()
 	for i, b := range f.Brokers {
 		b.PowerCut(uint64(i))
 	}
 	restored.RestoreDisk(snapshot)
+	restored.Log = &logtest.Buffer{}
 
 	// Broker 1 starts last, because its fetches would restore the leader's high watermark.
 	var others sync.WaitGroup
@@ -64,6 +71,9 @@ func restoreDeletedKey(t *testing.T, voters []int32, delay time.Duration) {
 	startFor(time.Minute, restored)
 	others.Wait()
 	<-time.After(15 * time.Second)
+	if !strings.Contains(restored.Log.String(), "older copy of itself") {
+		t.Errorf("want the snapshot recognised as an older copy, but broker 2 logs:\n%s", restored.Log)
+	}
 	c = f.Client()
 	defer c.Close()
 	f.StartAll()
