@@ -1,6 +1,9 @@
 package cli_test
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // startGrown returns sites where the group g has committed in t-0 at the source, and t-1 was added afterwards. The
 // records of t-1 begin at offset 3. No mirror exists yet.
@@ -70,6 +73,9 @@ func TestMirror_AGroupOfAMirrorBeginsAtTheStartOfAPartitionWithoutItsOffset(t *t
 			s := startGrown(t)
 			s.new.mirror("create old --topics t -y").want(t, 0)
 			s.new.mirror("promote old --idle 0s --dry-run").want(t, 0) // waits for the copy
+			s.new.Await("the mirror follows the log start", func() bool {
+				return strings.Contains(s.new.run("group seek other --topic t -p 1 --to start --dry-run -O json").out, `"to": 3`)
+			})
 			s.new.run("group seek g --topic t -p 0 --to 5 -y").want(t, 0)
 			if name == "new copy" {
 				s.new.run("topic delete t -y").want(t, 0)
