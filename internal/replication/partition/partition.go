@@ -89,8 +89,8 @@ type Options struct {
 	// Failed, when set, is told once that Failure may have something to return. It runs without any lock of the
 	// partition and must not wait.
 	Failed func(*Partition)
-	// Unreadable, when set, is told why stored records could not be read. It runs
-	// without any lock of the partition, must not wait, and may come again and again.
+	// Unreadable, when set, is told why stored records could not be read. It must not
+	// wait or call the partition, and may come again and again.
 	Unreadable func(*Partition, error)
 	// Missed, when set, is told that a follower which can be elected lacks committed records below an
 	// offset. It runs without any lock of the partition, must not wait, and may come again and again.
@@ -334,6 +334,7 @@ func New(o Options) *Partition {
 	if o.HighWatermark > end {
 		p.lost = o.HighWatermark
 	}
+	o.Log.OnDamage(p.tellUnreadable)
 	return p
 }
 

@@ -92,6 +92,18 @@ func TestReadDeferred_CorruptionFailsOnceAndIsNeverSent(t *testing.T) {
 	}
 }
 
+func TestReadDeferred_CorruptionIsReportedWithoutAnotherRead(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		var reported []error
+		w.l.OnDamage(func(err error) { reported = append(reported, err) })
+		w.evict()
+		must(w.t, w.m.FlipBit(segmentFile(0, ".log"), w.spans[20].Position+5000))
+		if _, err := w.send(w.readDeferred(10)); err == nil || len(reported) != 1 || !errors.Is(err, reported[0]) {
+			w.t.Errorf("the sender got %v, and %v was reported; want the corruption in both", err, reported)
+		}
+	})
+}
+
 func TestReadDeferred_LastingReadErrorFailsOnce(t *testing.T) {
 	eachWritten(t, func(w *written) {
 		w.evict()

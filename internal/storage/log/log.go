@@ -165,6 +165,8 @@ type Log struct {
 
 	producerBytes *atomic.Int64 // see Options
 
+	onDamage atomic.Pointer[func(error)] // see OnDamage
+
 	config   atomic.Value             // unique.Handle[Config]: the logs of a topic share one
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
 

@@ -166,8 +166,15 @@ func (l *Log) takeDown(err error) bool {
 		return false
 	}
 	w, err := l.Wound(rot)
+	if report := l.onDamage.Load(); w != nil && report != nil {
+		(*report)(rot)
+	}
 	return w != nil || err == nil
 }
+
+// OnDamage sets a function that is called when a read finds new damage, even if that read succeeds with fewer records, or its
+// caller cannot pass the error on. The function must not wait, or call the log.
+func (l *Log) OnDamage(report func(error)) { l.onDamage.Store(&report) }
 
 // noteWounds keeps what an examination of [from, to) has found, and nothing else there.
 func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
