@@ -26,7 +26,7 @@ type client struct {
 	marker         *offered
 	commits, bumps bool // The marker commits, and has the next producer epoch.
 	isInternal     bool // The broker writes the batches itself, as it does for a transaction's offsets.
-	hasExpired     bool // It has dropped its old batches, and brokers may have forgotten it.
+	hasExpired     bool // Brokers may have forgotten it. Without a transaction, it has dropped its old batches.
 	isGone         bool // It sends nothing any more.
 }
 

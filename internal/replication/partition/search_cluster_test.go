@@ -40,8 +40,6 @@ type execution struct {
 	failures int
 
 	isPadded, hasOldFollowers, pushes, hasLostEpochs, isHealed bool
-	// hasRestoredLeaderWithoutEpochs is true once a restored leader has continued the store, which has no leader epochs for it.
-	hasRestoredLeaderWithoutEpochs bool
 	// hasOutlived is true if the last broker with a crash point had finished its work before that point.
 	hasOutlived bool
 }
@@ -260,7 +258,6 @@ func (x *execution) lead(m *member, state meta.Partition) {
 			m.Resign()
 			x.must(broker.MoveStart(m.Partition, m.dir, x.tiering))
 			history = x.continueStore(history)
-			x.hasRestoredLeaderWithoutEpochs = x.hasRestoredLeaderWithoutEpochs || m.isShort
 		}
 		x.begin(m, state.LeaderEpoch, history)
 	}

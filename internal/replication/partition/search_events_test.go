@@ -419,8 +419,9 @@ func (x *execution) mayExpire(m *member, _ string) bool {
 func (x *execution) expire(m *member) {
 	m.ExpireProducers(x.now(), 0)
 	for _, c := range x.clients {
+		c.hasExpired = true
 		if c.txn == nil {
-			c.batches, c.hasExpired = nil, true
+			c.batches = nil
 		}
 	}
 }

@@ -43,10 +43,9 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"it has a deleted key, and its leader has only copied the log": "send:p+ snapshot:B tombstone+ send:q+ reap wipe:C sync " +
 			"blackout:C start:C restore:B fetch:B",
 
-		"a restored leader continues the store, so a late follower is replaced": "send:n send:q+ restart:C restore:A evict:2 kill:B",
-
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
 		"a kill follows a trim past a segment":           "send:p+ roll send:q+ trim:1+ kill:A",
+		"only a marker is left of a producer":            "send:t+ abort+ roll send:n+ trim:2+ kill:A",
 		"a power cut follows a roll of an emptied log":   "send:p+ trim:1+ roll send:q+ blackout:A",
 		"a truncation empties the log":                   "send:p+ send:q trim:1 elect:B+ drop blackout:A",
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
@@ -78,6 +77,8 @@ func TestSearch_Limits(t *testing.T) {
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)
+	expect(t, "a restored leader continues the store, and has no epochs to compare a late follower", mutant{},
+		"send:n send:q+ restart:C restore:A evict:2 kill:B", offline)
 }
 
 // A broker crashes at every file operation with which it leaves a bad state.

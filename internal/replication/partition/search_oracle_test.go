@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
+	"holdfast/internal/storage/producer"
 )
 
 // finding ends an execution.
@@ -486,7 +487,7 @@ func (x *execution) mayBeOffline(m *member) bool {
 		return false
 	}
 	if diverged.IsUncompared {
-		return len(x.missing) > 0 || x.hasRestoredLeaderWithoutEpochs
+		return len(x.missing) > 0
 	}
 	own := x.historyOf(m)
 	rest := own[len(shared(own, x.committed)):]
@@ -648,8 +649,9 @@ func (x *execution) compare(m *member) {
 	}
 }
 
-// compareProducers demands that a replica remembers only committed batches.
+// compareProducers demands that a replica remembers only committed batches, and every epoch that a marker has begun.
 func (x *execution) compareProducers(m *member) {
+	x.checkFences(m)
 	for _, p := range m.Log().Producers().Producers() {
 		isCommitted := slices.ContainsFunc(x.committed, func(s *stored) bool {
 			return s.ProducerID == p.ID && s.End()-1 == p.LastOffset && s.LastSequence() == p.LastSequence
@@ -657,6 +659,18 @@ func (x *execution) compareProducers(m *member) {
 		if p.LastOffset != kafka.NoOffset && !isCommitted {
 			x.found(derived, "%s remembers %+v, which is not committed", m.name, p)
 		}
+	}
+}
+
+// checkFences demands that a replica knows the producer epoch of the last marker, if that has fenced the earlier epochs.
+func (x *execution) checkFences(m *member) {
+	c := x.client('t')
+	if c.txn.Epoch == 0 || c.isGone || c.hasExpired || x.forkedIn > 0 {
+		return
+	}
+	isCurrent := func(p producer.Producer) bool { return p.ID == c.id && p.Epoch >= c.txn.Epoch }
+	if known := m.Log().Producers().Producers(); !slices.ContainsFunc(known, isCurrent) {
+		x.found(derived, "%s remembers %+v, want producer %d in epoch %d", m.name, known, c.id, c.txn.Epoch)
 	}
 }
 

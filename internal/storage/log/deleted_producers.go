@@ -81,7 +81,7 @@ func (l *Log) announceRoll() bool {
 func (l *Log) postponesRollLocked() bool {
 	end := l.mu.end
 	return (l.mu.start == end || l.mu.nextStart == end) && l.mu.rollsAt != end && l.activeLocked().base < end &&
-		l.mu.table.HasBatchBelow(end)
+		l.mu.table.HasStateBelow(end)
 }
 
 func (l *Log) unlessHarmless(err error) error {
@@ -96,7 +96,7 @@ func (l *Log) unlessHarmless(err error) error {
 func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 	l.mu.Lock()
 	at := l.mu.table.BatchBase(l.mu.start) // A replay must still get a batch that a trim has split.
-	if !l.mu.table.HasBatchBelow(at) {
+	if !l.mu.table.HasStateBelow(at) {
 		l.mu.Unlock()
 		return kafka.NoOffset, nil
 	}
@@ -110,7 +110,7 @@ func (l *Log) storeDeletedBatches() (kafka.Offset, error) {
 // synced, because they are deleted.
 func (l *Log) syncWindowAt(at kafka.Offset) error {
 	l.mu.Lock()
-	isNeeded := l.mu.table.HasBatchBelow(at)
+	isNeeded := l.mu.table.HasStateBelow(at)
 	if isNeeded && at == l.mu.end && at != l.activeLocked().base {
 		l.encodeWindowLocked(false)
 	}

@@ -46,6 +46,15 @@ func (e *entry) batch(i uint8) *batch {
 	return &e.older[i]
 }
 
+// mayBeginBelow reports whether the oldest thing that the entry remembers may lie below an offset. An entry without batches stands
+// for a marker that has fenced the producer's earlier epochs, and that marker's offset is not known.
+func (e *entry) mayBeginBelow(offset kafka.Offset) bool {
+	if e.count == 0 {
+		return offset > 0
+	}
+	return e.batch(0).lastOffset < offset
+}
+
 // find returns the remembered batch with the given sequence numbers, or nil.
 func (e *entry) find(last kafka.Sequence, offsetDelta int32) *batch {
 	for i := e.count; i > 0; i-- {

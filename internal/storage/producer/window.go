@@ -200,10 +200,10 @@ func decodeWindowEntry(b []byte, batchSize int, loadTime kafka.Timestamp) (*entr
 	return e, size, true
 }
 
-// HasBatchBelow reports whether any remembered batch ends below the given offset.
-func (t *Table) HasBatchBelow(offset kafka.Offset) bool {
+// HasStateBelow reports whether the table may know anything from below an offset, so that Below has a producer.
+func (t *Table) HasStateBelow(offset kafka.Offset) bool {
 	for e := t.first; e != nil; e = e.next {
-		if e.count > 0 && e.batch(0).lastOffset < offset {
+		if e.mayBeginBelow(offset) {
 			return true
 		}
 	}
@@ -228,6 +228,9 @@ func (t *Table) BatchBase(offset kafka.Offset) kafka.Offset {
 func (t *Table) Below(start kafka.Offset) *Table {
 	below := NewAt(start)
 	for e := t.first; e != nil; e = e.next {
+		if !e.mayBeginBelow(start) {
+			continue
+		}
 		kept := &entry{id: e.id, epoch: e.epoch, coordinatorEpoch: e.coordinatorEpoch, timestamp: e.timestamp,
 			txnFirst: kafka.NoOffset, appendedAt: e.appendedAt}
 		if e.isTransactional() {
@@ -236,10 +239,7 @@ func (t *Table) Below(start kafka.Offset) *Table {
 		for i := uint8(0); i < e.count && e.batch(i).lastOffset < start; i++ {
 			kept.push(*e.batch(i))
 		}
-		// An entry without batches stands for a marker that has fenced the producer's earlier epochs.
-		if kept.count > 0 || e.count == 0 {
-			below.insert(kept)
-		}
+		below.insert(kept)
 	}
 	return below
 }
