@@ -6,6 +6,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
+// FetchWait is how long a fetch with nothing else to return waits for a download, even if its maximum wait is shorter.
+// It must stay below the 3 s by which a response to Holdfast's commands may be late (ops.TimeoutOverhead).
+const FetchWait = 2500 * time.Millisecond
+
 // TieredPartition says where the records of a tiered partition are, as one replica sees it. Ends are exclusive.
 type TieredPartition struct {
 	// LocalStart is the first offset that clients read from the replica's disk. Earlier records are evicted.

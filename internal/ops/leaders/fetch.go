@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/fanout"
 )
 
@@ -18,8 +19,6 @@ const (
 	DownloadWait = 15 * time.Second
 	// pollWait limits the wait of one request, during which the connection serves no other fetch.
 	pollWait = 500 * time.Millisecond
-	// leaderWait is how long a leader may wait for a download, whatever the request says, before it answers KAFKA_STORAGE_ERROR.
-	leaderWait = 2500 * time.Millisecond
 	// responseBytes is far above what callers ask for, because it also limits how much a leader downloads at once.
 	responseBytes = 16 << 20
 	readCommitted = 1
@@ -54,7 +53,7 @@ func (r *Reader) Fetch(ctx context.Context, committed bool, wait time.Duration, 
 		}
 		all.Wait()
 		if slices.ContainsFunc(list, (*Fetch).hasStorageError) {
-			wait -= leaderWait
+			wait -= archivecall.FetchWait // The leader has waited this long before it sent that error.
 		}
 		if wait <= 0 || slices.ContainsFunc(list, func(f *Fetch) bool { return !errors.Is(f.Err, ErrNotSent) && !f.hasStorageError() }) {
 			return

@@ -4,13 +4,10 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/replication/partition"
 )
-
-// downloadWait is how long a fetch with nothing else to return waits for a download, even if its maximum wait is shorter.
-// It must stay below the 3 s by which a response to Holdfast's commands may be late (ops.TimeoutOverhead).
-const downloadWait = 2500 * time.Millisecond
 
 // firstDownloadWait is how long a connection's first fetch of evicted records waits for them although it has local
 // records. Downloads are held only for open connections, so a consumer that is slow enough to reconnect for each fetch
@@ -63,7 +60,7 @@ func (f *fetching) endEvictedScan(b *building, isDue bool, now time.Time) (mustW
 	switch {
 	case isEmpty && w.wasEmpty: // The deadline stays.
 	case isEmpty:
-		w.delay = max(maxWait, waited+downloadWait)
+		w.delay = max(maxWait, waited+archivecall.FetchWait)
 	case isDue && w.isFirst && !b.hasEvicted:
 		w.delay = min(maxWait, firstDownloadWait)
 	default:
