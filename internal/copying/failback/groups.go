@@ -34,8 +34,8 @@ type Groups struct {
 	// Shared holds the end offsets at the promotion, for the promoted topics that stay or fail back. Below these
 	// offsets, both clusters have the same records at the same offsets.
 	Shared mirrorsource.Offsets
-	// Safe holds the source's logs of the partitions that do not fail back.
-	Safe map[kafka.TopicPartition]SafeRange
+	// Safe holds, for the partitions that do not fail back, the offset below which both logs are known to have the same records.
+	Safe map[kafka.TopicPartition]kafka.Offset
 	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
 	GroupDigests map[string][]uint64
 	// Partitions counts today's partitions of the topics that fail back. Those that Shared lacks were added since the promotion.
@@ -44,9 +44,6 @@ type Groups struct {
 	// back.
 	Named []string
 }
-
-// SafeRange holds the offsets that a group may get in a source partition: from the log start to where the logs may differ.
-type SafeRange struct{ Start, SharedBelow kafka.Offset }
 
 // GroupReset holds the offsets that a failback commits for one group at the source.
 type GroupReset struct {
@@ -71,6 +68,8 @@ type GroupReset struct {
 	// Subscribed names the topics that a share group reads and that the source does not have. The failback
 	// subscribes the group to them at the source.
 	Subscribed []string `json:"awaited,omitzero"`
+
+	topics []string // the topics that the group goes on to read at the source, even if its offsets there do not change
 }
 
 // Offset is a group's local committed offset in one partition, with the matching offset at the source.
@@ -214,13 +213,17 @@ func (g Groups) resetOf(name string, h mirrorsource.Group, there mirrorsource.Gr
 		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: was, Metadata: c.Metadata}
 		state, shared := g.Topics[c.Topic], g.Shared.Of(c.Topic, c.Partition)
 		hasGoneOn := state == Mirrored || x.Was <= shared && slices.Contains(g.GroupDigests[c.Topic], marks[c.Topic])
+		// AddStarts compares the result with the source's log start offset.
 		f := resume.Facts{Offset: x.Here, Current: x.Was, End: resume.Unbounded, SharedBelow: resume.Unbounded, MayLower: !hasGoneOn}
 		if state == Stays {
 			m.Left = append(m.Left, c.Topic)
 			f.End, f.MayLower = shared, !hasGoneOn && x.Here < min(x.Was, shared)
 		}
 		if safe, has := g.Safe[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
-			f.Start, f.SharedBelow = safe.Start, max(safe.SharedBelow, was) // The group has read the source's own records below `was`.
+			f.SharedBelow = max(safe, was) // The group has read the source's own records below `was`.
+		}
+		if state == FailsBack || state == Mirrored || state == Stays && isBound && len(g.Shared[c.Topic]) > 0 {
+			m.topics = append(m.topics, c.Topic)
 		}
 		switch step := resume.Decide(f); {
 		case state == Differs:
@@ -243,13 +246,17 @@ func (g Groups) resetOf(name string, h mirrorsource.Group, there mirrorsource.Gr
 		}
 	}
 	m.Left, m.Unmatched = slices.Compact(m.Left), slices.Compact(m.Unmatched)
-	if isBound || len(m.Offsets) > 0 {
-		m.Subscribed = missingSubscriptions(h, t, m.Offsets)
+	m.topics = slices.Compact(slices.Sorted(slices.Values(append(m.topics, h.ShareTopics...))))
+	for _, topic := range h.ShareTopics { // AddStarts removes the topics that the source has.
+		getsOffset := slices.ContainsFunc(m.Offsets, func(x Offset) bool { return x.Topic == topic })
+		if (isBound || len(m.Offsets) > 0) && !getsOffset && !slices.Contains(t.ShareTopics, topic) {
+			m.Subscribed = append(m.Subscribed, topic)
+		}
 	}
 	for _, c := range resume.WithMissing(slices.Concat(h.Commits, t.Commits), func(topic string) int { return g.Partitions[topic] }) {
 		// The source gets the added partitions only during the failback, so their logs start at 0.
 		if c.Offset == resume.None && g.Shared.Of(c.Topic, c.Partition) == resume.None && !m.Share && !t.IsShare() {
-			_ = m.addStart(kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}, c.Offset, 0) // It fails only for an unknown start.
+			m.addStart(kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}, c.Offset, 0)
 		}
 	}
 	return m

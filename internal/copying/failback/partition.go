@@ -332,7 +332,7 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	s := Survey{Matches: map[kafka.Offset]kafka.Offset{}}
 	offsets = slices.Sorted(slices.Values(offsets))
 	for ; len(offsets) > 0 && offsets[0] <= p.First; offsets = offsets[1:] {
-		s.Matches[offsets[0]] = min(offsets[0], p.Base)
+		s.Matches[offsets[0]] = min(max(offsets[0], p.There.Start), p.Base) // Below the start, auto.offset.reset would decide.
 	}
 	var last *Record
 	var unseen unseenKeys

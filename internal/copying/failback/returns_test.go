@@ -293,7 +293,7 @@ func TestGroups_AGroupIsSetBackNoFurtherThanItIsHere(t *testing.T) {
 		return []mirrorsource.Group{{Name: "g", Commits: []mirrorsource.Commit{{Topic: "stays", Offset: offset}}}}
 	}
 	g := failback.Groups{Here: has(12), There: has(15), Named: []string{"g"}, Shared: mirrorsource.Offsets{"stays": {20}},
-		Safe: map[kafka.TopicPartition]failback.SafeRange{{Topic: "stays"}: {SharedBelow: 5}}}
+		Safe: map[kafka.TopicPartition]kafka.Offset{{Topic: "stays"}: 5}}
 	want := []failback.Offset{{Topic: "stays", Here: 12, There: 12, Was: 15}}
 	if got := g.Choose().Resets; len(got) != 1 || !slices.Equal(got[0].Offsets, want) || len(got[0].Unverified) > 0 {
 		t.Errorf("resets = %+v, want only the offsets %+v", got, want)

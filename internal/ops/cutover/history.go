@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -48,22 +46,15 @@ func (l Link) trace(ctx context.Context, all []*history) {
 	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	starts, noStarts := l.offsets(ctx, names, mirrorsource.Start)
 	stable, noEnds := l.offsets(ctx, names, mirrorsource.Stable)
-	var group fanout.Group
-	var next atomic.Int64
 	m := progressMeter{link: l, partitions: len(all), reportedAt: l.Conn.Clock.Now()}
-	for range partitionsAtOnce {
-		group.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(all)); i = next.Add(1) - 1 {
-				h := all[i]
-				h.start, h.job.end = starts.Of(h.job.topic.Name, h.job.partition), stable.Of(h.job.topic.Name, h.job.partition)
-				if h.err = cmp.Or(noStarts, noEnds); h.err == nil {
-					h.err = h.trace(ctx, leaderLogPair{l, h.job, &m})
-				}
-				m.add(1, 0)
-			}
-		})
-	}
-	group.Wait()
+	fanout.Each(len(all), partitionsAtOnce, func(i int) {
+		h := all[i]
+		h.start, h.job.end = starts.Of(h.job.topic.Name, h.job.partition), stable.Of(h.job.topic.Name, h.job.partition)
+		if h.err = cmp.Or(noStarts, noEnds); h.err == nil {
+			h.err = h.trace(ctx, leaderLogPair{l, h.job, &m})
+		}
+		m.add(1, 0)
+	})
 }
 
 func (h *history) trace(ctx context.Context, s logPair) error {
@@ -181,11 +172,11 @@ func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.GroupOffse
 // command's user lacks the permission to compare the logs.
 const recentFetchAge = 10 * time.Second
 
-// SafeAtSource returns, for each given partition of the link, the offsets that a group which consumed the
-// partition in this cluster may get at the source.
+// SafeAtSource returns, for each given partition of the link, the offset below which the source is known to have no record
+// that this cluster lacks.
 func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
-	places []kafka.TopicPartition) map[kafka.TopicPartition]failback.SafeRange {
-	here, safe := topicSetOf(status.Topics), map[kafka.TopicPartition]failback.SafeRange{}
+	places []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
+	here, safe := topicSetOf(status.Topics), map[kafka.TopicPartition]kafka.Offset{}
 	var all []*history
 	for _, place := range places {
 		h := historyOf(here[place.Topic], place.Partition)
@@ -203,7 +194,7 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 		} else if why := h.uncompared(); why != nil {
 			l.progressf("warning: %s", why.Text)
 		}
-		safe[places[i]] = failback.SafeRange{Start: max(0, h.start), SharedBelow: max(0, min(limit, divergedFrom(t, index)))}
+		safe[places[i]] = max(0, min(limit, divergedFrom(t, index)))
 	}
 	return safe
 }

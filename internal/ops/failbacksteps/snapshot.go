@@ -33,7 +33,7 @@ type failbackSnapshot struct {
 	limits      map[string]failback.Limits
 	// logs holds the state of the local logs. Only the callers that read records fill it.
 	logs      map[kafka.TopicPartition]cutover.LocalLog
-	safe      map[kafka.TopicPartition]failback.SafeRange
+	safe      map[kafka.TopicPartition]kafka.Offset
 	obstacles []failback.Obstacle
 	member    string // mirrorcall.FailbackMember, or empty if the source does not know it
 }
