@@ -67,6 +67,7 @@ func (m *model) control() {
 			r.SetTopics(topics[:1])
 		}
 	case mirrorrounds.ReadEnds:
+		r.SetStarts(mirrorsource.Offsets{"input": {m.purged}, "results": {0}})
 		r.SetEnds(mirrorsource.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
 	case mirrorrounds.AwaitEnds:
 		r.CheckProgress(m.progress(), m.now)
@@ -149,6 +150,7 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		var r mirrorrounds.Round
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
 		r.SetTopics(topics[:1])
+		r.SetStarts(mirrorsource.Offsets{"input": {0}})
 		r.SetEnds(mirrorsource.Offsets{"input": {10}}, now)
 		r.CheckProgress(map[kafka.TopicIDPartition]mirrorcall.Progress{id: {State: mirrorcall.Copying, SourceEnd: 10}}, now)
 		test.change(&p)

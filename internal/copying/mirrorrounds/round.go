@@ -182,7 +182,7 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 		return nil, false
 	case end == kafka.NoOffset:
 		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its end"), true
-	case len(r.starts[topic]) > 0 && r.starts.Of(topic, id.Partition) == kafka.NoOffset:
+	case r.starts.Of(topic, id.Partition) == kafka.NoOffset:
 		return mirrorsource.Errorf(mirrorsource.NoLeader, "the source does not tell its start"), true
 	// Read the high watermarks again. The source may have deleted the skipped records because an application had
 	// processed them, and that application's output may lie beyond the high watermarks that were read.
@@ -255,10 +255,9 @@ func (r *Round) commitsOf(g mirrorsource.Group, ids map[string]kafka.TopicID,
 		if !isUnchecked {
 			shared = resume.Unbounded
 		}
-		// The mirror is about to follow the source's log start offset, but it keeps unchecked records.
-		start := min(max(r.starts.Of(c.Topic, c.Partition), 0), shared, s.end)
-		step := resume.Decide(resume.Facts{Offset: c.Offset, Current: resume.None, Start: start, End: s.end, SharedBelow: shared,
-			IsStandby: true})
+		f := resume.Facts{Offset: c.Offset, Current: resume.None, End: s.end, SharedBelow: shared, IsStandby: true}
+		f.Start = f.MirrorStart(0, min(r.starts.Of(c.Topic, c.Partition), s.end), shared, false) // A promotion checks the local start.
+		step := resume.Decide(f)
 		switch step.Why {
 		// List the group as left out, because after a failover it would repeat more records than the replication lag says.
 		case resume.Diverged:

@@ -235,24 +235,20 @@ func (s *Service) diffCommits(ctx context.Context, call mirrorcall.Call, group s
 	}
 	var equal []mirrorsource.Commit
 	for i, c := range commits {
-		f := resume.Facts{Offset: c.Offset, Current: resume.None, Start: c.Offset, End: c.Offset, SharedBelow: c.Offset,
-			MayLower: call.Kind == mirrorcall.CopyGroups}
+		current := resume.None
 		if i < len(here.Positions) { // An unknown group has none.
-			f.Current = kafka.Offset(here.Positions[i].Offset)
-		}
-		if c.Unstarted {
-			f.Offset = resume.None
+			current = kafka.Offset(here.Positions[i].Offset)
 		}
 		switch {
-		case resume.Decide(f).Action == resume.Commit:
+		case resume.Replaces(c.Offset, current, call.Kind == mirrorcall.CopyGroups && !c.Unstarted):
 			d.due = append(d.due, c)
 		case call.Renew:
-			c.Offset = f.Current
+			c.Offset = current
 			d.due = append(d.due, c)
-		case f.Current == c.Offset:
+		case current == c.Offset:
 			equal = append(equal, c)
 		default:
-			d.higher = append(d.higher, mirrorsource.Commit{Topic: c.Topic, Partition: c.Partition, Offset: f.Current})
+			d.higher = append(d.higher, mirrorsource.Commit{Topic: c.Topic, Partition: c.Partition, Offset: current})
 		}
 	}
 	d.otherMetadata, code = s.withOtherMetadata(ctx, group, equal)

@@ -8,7 +8,6 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/copying/resume"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -66,15 +65,14 @@ func (s *Service) planGroupOffsets(ctx context.Context, call archivecall.Call) (
 func (p *restorePlanner) sharedOffset(here *meta.Topic, c archive.Commit) kafka.Offset {
 	shared, isCut := p.image.TruncatedSince(kafka.TopicIDPartition{TopicID: here.ID, Partition: c.Partition}, p.point.Began)
 	if !isCut {
-		shared = resume.Unbounded
+		shared = c.Offset
 	}
 	if m := here.Mirror; m != nil && !m.IsCopying() && here.ID != m.SourceID && m.SourceID == kafka.TopicID(c.Topic) {
 		shared = min(shared, max(m.End(c.Partition), 0))
 	}
-	step := resume.Decide(resume.Facts{Offset: c.Offset, Current: resume.None, End: resume.Unbounded, SharedBelow: shared})
-	if step.Why == resume.Diverged {
+	if shared < c.Offset {
 		p.warn("the group was at offset %d in %s-%d, which has other records here from offset %d on; it reads those", c.Offset, here.Name,
-			c.Partition, step.To)
+			c.Partition, shared)
 	}
-	return step.To
+	return min(c.Offset, shared)
 }

@@ -56,11 +56,11 @@ const (
 	NoMetadata Reason = "metadata-dropped" // the coordinator has kept an equal offset with other metadata
 )
 
-// Step is a decision. To is the offset to commit. For Keep, it is the offset that the group would otherwise have got, or None.
+// Step is the result of Decide.
 type Step struct {
 	Action Action
-	To     kafka.Offset
-	Why    Reason
+	To     kafka.Offset // the offset that the copy gives the group, or None; with Keep, the group has already reached it
+	Why    Reason       // why the group does not simply get the origin's offset, or empty
 }
 
 // Decide returns where a group resumes in one partition. Call it for every entry of WithMissing.
@@ -73,20 +73,19 @@ type Step struct {
 //	1  the origin has an offset, but the partition is not copied  Keep, as LeftOut
 //	2  the group has members, and the position is Current         Keep
 //	3  the group has members                                      Refuse
-//	4  Start is unknown, and there is no position, or it was
-//	   lowered to SharedBelow                                     Wait
-//	5  there is no position                                       Commit Start, as Unstarted
-//	6  the position is below Start, except that a standby leaves
+//	4  Current is unproven, and not known to be Start or lower    Keep, as Unproven; the coordinator lowers it to End
+//	5  Start is unknown                                           Wait
+//	6  there is no position                                       Commit Start, as Unstarted
+//	7  the position is below Start, except that a standby leaves
 //	   the origin's offset for its promotion to raise             Commit Start
-//	7  Current is unproven, and above Start                       Keep, as Unproven; the coordinator lowers it to End
 //	8  the position is Current                                    Keep
 //	9  anything else                                              Commit the position
 //
-// Without cases 5 and 6, the consumers would apply auto.offset.reset, whose default skips to the end of the log.
+// Without cases 5 to 7, the consumers would apply auto.offset.reset, whose default skips to the end of the log.
 func Decide(f Facts) Step {
 	copied := min(f.Offset, f.End, max(f.SharedBelow, f.Start))
 	position := copied
-	if f.Offset == None || f.Current > copied && !f.MayLower {
+	if f.Offset == None || !Replaces(copied, f.Current, f.MayLower) {
 		position = f.Current
 	}
 	switch {
@@ -96,16 +95,31 @@ func Decide(f Facts) Step {
 		return f.step(Keep, copied)
 	case f.HasMembers: // Case 3.
 		return Step{Action: Refuse, To: None}
-	case f.Start == None && (position == None || position != f.Current && position < min(f.Offset, f.End)): // Case 4.
+	case f.IsUnproven && f.Current > f.Start: // Case 4.
+		return Step{Keep, None, Unproven}
+	case f.Start == None: // Case 5.
 		return Step{Action: Wait, To: None}
-	case position == None, position < f.Start && (!f.IsStandby || f.Offset == None): // Cases 5 and 6.
+	case position == None, position < f.Start && (!f.IsStandby || f.Offset == None): // Cases 6 and 7.
 		return f.step(Commit, f.Start)
-	case f.IsUnproven && f.Current > f.Start: // Case 7.
-		return Step{Keep, min(f.Current, f.End), Unproven}
 	case position == f.Current: // Case 8.
 		return f.step(Keep, copied)
 	}
 	return f.step(Commit, position)
+}
+
+// Replaces reports whether a copied offset replaces the group's current one, which may be None. See Facts.MayLower.
+func Replaces(copied, current kafka.Offset, mayLower bool) bool {
+	return copied > current || copied < current && mayLower
+}
+
+// MirrorStart returns the Start of a destination that is still a mirror, and whose log starts at `local` today. The mirror is
+// about to follow the source's log start offset `source`, but keeps its unchecked records, which begin at `unchecked`.
+// `isHeld` is true if retention.groups or deletion.paused keeps older records, which a group with an offset may still read.
+func (f Facts) MirrorStart(local, source, unchecked kafka.Offset, isHeld bool) kafka.Offset {
+	if isHeld && max(f.Offset, f.Current) != None {
+		return local
+	}
+	return max(local, min(source, unchecked))
 }
 
 // step adds the reason why `to` differs from the origin's offset.

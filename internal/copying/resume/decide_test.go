@@ -37,11 +37,13 @@ func TestDecide_EachCase(t *testing.T) {
 		"an own offset below the start": {none, 5, func(f *facts) { f.IsStandby = true }, commit, 10, resume.Raised},
 		"the start is needed":           {none, none, func(f *facts) { f.Start = none }, resume.Wait, none, ""},
 		"it is needed after a rewind":   {15, none, func(f *facts) { f.Start, f.SharedBelow = none, 5 }, resume.Wait, none, ""},
-		"the start is not needed":       {15, none, func(f *facts) { f.Start = none }, commit, 15, ""},
+		"it is needed for any commit":   {15, none, func(f *facts) { f.Start = none }, resume.Wait, none, ""},
+		"it is needed to keep one":      {15, 18, func(f *facts) { f.Start = none }, resume.Wait, none, ""},
+		"unproven, with no start":       {none, 25, func(f *facts) { f.Start, f.IsUnproven = none, true }, keep, none, resume.Unproven},
 		"members that are behind":       {15, 12, func(f *facts) { f.HasMembers = true }, resume.Refuse, none, ""},
 		"members that are not":          {5, 5, func(f *facts) { f.HasMembers = true }, keep, 5, ""},
 		"members without an offset":     {none, none, func(f *facts) { f.HasMembers = true }, keep, none, ""},
-		"an unproven offset":            {none, 25, func(f *facts) { f.IsUnproven = true }, keep, 20, resume.Unproven},
+		"an unproven offset":            {none, 25, func(f *facts) { f.IsUnproven = true }, keep, none, resume.Unproven},
 	} {
 		f := facts{Offset: c.offset, Current: c.current, Start: 10, End: 20, SharedBelow: resume.Unbounded}
 		if c.change != nil {

@@ -63,18 +63,22 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	if err != nil {
 		return err
 	}
-	refused := map[string]*mirrorsource.Error{}
+	reader, refused := map[string]string{}, map[string]*mirrorsource.Error{}
 	for _, p := range left {
-		untold := max(slices.Index(there.starts[p.Topic], resume.None), slices.Index(there.ends[p.Topic], resume.None))
-		if active[p.Group] {
-			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers,
-				"group %s has offsets in the deleted copy, and members; stop them, so that it keeps its offsets in the new one", p.Group)
-		} else if untold >= 0 {
-			refused[p.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader,
-				"the source does not tell the end of partition %d, which the offset of group %s needs; start its brokers", untold, p.Group)
+		if reader[p.Topic] == "" || active[p.Group] { // A refusal names one group, if possible one with members.
+			reader[p.Topic] = p.Group
 		}
 	}
 	for i, t := range plan.Topics {
+		group, isRead := reader[t.Topic]
+		untold := max(slices.Index(there.starts[t.Topic], resume.None), slices.Index(there.ends[t.Topic], resume.None))
+		if isRead && active[group] {
+			refused[t.Topic] = mirrorsource.Errorf(mirrorsource.HasMembers,
+				"group %s has offsets in the deleted copy, and members; stop them, so that it keeps its offsets in the new one", group)
+		} else if isRead && untold >= 0 {
+			refused[t.Topic] = mirrorsource.Errorf(mirrorsource.NoLeader,
+				"the source does not tell the end of partition %d, which the offset of group %s needs; start its brokers", untold, group)
+		}
 		if why := refused[t.Topic]; why != nil {
 			plan.Topics[i].Result, plan.Topics[i].Error = Refused, why
 		}
@@ -94,10 +98,11 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 	if err != nil {
 		return err
 	}
+	isSafe := func(planned, now mirrorsource.Commit) bool {
+		return there.starts.Of(now.Topic, now.Partition) <= planned.Offset && planned.Offset <= now.Offset
+	}
 	if !slices.EqualFunc(plan.Groups, inherited(plan.inheritable, there, l.historiesOf(ctx, plan.inheritable)),
-		func(planned, now GroupMigration) bool {
-			return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b mirrorsource.Commit) bool { return a.Offset <= b.Offset })
-		}) {
+		func(planned, now GroupMigration) bool { return slices.EqualFunc(planned.Offsets, now.Offsets, isSafe) }) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
 			"%s. Run the command again.", done)
 	}

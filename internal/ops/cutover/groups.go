@@ -85,11 +85,11 @@ func topicSetOf(topics []mirrorcall.Topic) topicSet {
 	return c
 }
 
-// commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
+// commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition. It never returns nil.
 func (c topicSet) commitsOf(g mirrorsource.Group) []mirrorsource.Commit {
-	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x mirrorsource.Commit) bool { return c[x.Topic].Name == "" })
+	commits := append([]mirrorsource.Commit{}, g.Commits...)
 	slices.SortFunc(commits, mirrorsource.ByPartition)
-	return commits
+	return slices.DeleteFunc(commits, func(x mirrorsource.Commit) bool { return c[x.Topic].Name == "" })
 }
 
 // among returns the given topic names that are in the set, sorted and without duplicates.
@@ -142,7 +142,7 @@ func (c topicSet) end(x mirrorsource.Commit) kafka.Offset {
 
 // migrationOf returns a group's migration with the source's offsets, which resumeGroups then adjusts.
 func (c topicSet) migrationOf(g mirrorsource.Group) GroupMigration {
-	m := GroupMigration{Group: g.Name, Offsets: append([]mirrorsource.Commit{}, c.commitsOf(g)...), Streams: g.Streams, Share: g.IsShare()}
+	m := GroupMigration{Group: g.Name, Offsets: c.commitsOf(g), Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range g.Commits {
 		if c[x.Topic].Name == "" || c.end(x) == kafka.NoOffset {
 			m.Left = append(m.Left, x.Topic)
@@ -236,7 +236,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	var here topicSet
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
-		status, err := l.Status(ctx)
+		status, err = l.Status(ctx)
 		here = topicSetOf(status.Topics)
 		for i, g := range groups {
 			migrations[i] = here.migrationOf(g)
@@ -257,7 +257,7 @@ func (l Link) PlanGroups(ctx context.Context, names []string) ([]GroupMigration,
 	if err != nil {
 		return nil, err
 	}
-	if err := l.resumeGroups(ctx, here, migrations, active); err != nil {
+	if err := l.resumeGroups(ctx, status, migrations, active); err != nil {
 		return nil, err
 	}
 	l.attachGroupSettings(ctx, migrations, true)

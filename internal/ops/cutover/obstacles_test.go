@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/resume"
@@ -135,7 +136,8 @@ func TestMove_StaysWithinTheCopy(t *testing.T) {
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
 	m := here.migrationOf(mirrorsource.Group{Commits: []mirrorsource.Commit{{Topic: "copying", Offset: 100, Metadata: "m"},
 		{Topic: "other", Offset: 1}, {Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
-	m.resume(here, nil, nil, nil, false)
+	logs := map[kafka.TopicPartition]mirror.Span{at("copying", 0): {To: 95}, at("promoted", 0): {To: 10}}
+	m.resume(here, logs, nil, nil, resumeOptions{})
 	want := []mirrorsource.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
 	changes := []Change{{resume.Limited, "copying", 0, 100, 95}, {resume.Limited, "promoted", 0, 12, 10},
 		{resume.LeftOut, "promoted", 1, 3, kafka.NoOffset}}

@@ -326,7 +326,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	if err != nil {
 		return err
 	}
-	if err := l.resumeGroups(ctx, topicSetOf(p.scope.status.Topics), p.Groups, active); err != nil {
+	if err := l.resumeGroups(ctx, p.scope.status, p.Groups, active); err != nil {
 		return err
 	}
 	p.Groups = slices.DeleteFunc(p.Groups, GroupMigration.isEmpty)

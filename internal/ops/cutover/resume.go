@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
@@ -14,8 +15,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// decide asks where the group resumes in x's partition, and records the result. An offset that the group has already
-// reached stays in the migration, so that its coordinator can report a higher offset or other metadata.
+// decide asks where the group resumes in x's partition, and adds the result to the migration's Offsets, Changes or Error.
+// Offsets also gets an offset that the group has already reached. The coordinator does not commit that one, but reports
+// whether the group is further here, or has other metadata.
 func (m *GroupMigration) decide(x mirrorsource.Commit, f resume.Facts) {
 	step := resume.Decide(f)
 	switch step.Action {
@@ -29,17 +31,19 @@ func (m *GroupMigration) decide(x mirrorsource.Commit, f resume.Facts) {
 	if x.Offset == resume.None {
 		x.Offset = f.Current
 	}
-	if step.Why != "" {
-		m.Changes = append(m.Changes, Change{Kind: step.Why, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: step.To})
+	if step.Why == resume.Unproven { // The coordinator lowers the offset to the end of the log by itself.
+		m.Changes = append(m.Changes, Change{step.Why, x.Topic, x.Partition, x.Offset, min(f.Current, f.End)})
+	} else if step.Why != "" {
+		m.Changes = append(m.Changes, Change{step.Why, x.Topic, x.Partition, x.Offset, step.To})
 	}
-	if step.To != resume.None && step.Why != resume.Unproven && !f.IsStandby { // Sync rounds commit a standby's offsets.
+	if step.To != resume.None && !f.IsStandby { // Sync rounds commit a standby's offsets.
 		x.Offset = step.To
 		m.Offsets = append(m.Offsets, x)
 	}
 }
 
 func errNoStart(x mirrorsource.Commit) *mirrorsource.Error {
-	return mirrorsource.Errorf(mirrorsource.NoLeader, "it must begin at the start of %s, which has no leader, or is not copied yet",
+	return mirrorsource.Errorf(mirrorsource.NoLeader, "it needs the start of %s, which has no leader that answers, or is not copied yet",
 		at(x.Topic, x.Partition))
 }
 
@@ -52,7 +56,8 @@ func groupsOf(positions []mirrorcall.GroupOffset) mirrorsource.GroupIndex {
 	return mirrorsource.ByName(slices.Collect(maps.Values(groups)))
 }
 
-// resumeLocal returns the migrations of the groups that have the local offsets `positions`.
+// resumeLocal returns the migrations of the groups that have the local offsets `positions`. A group's error is a
+// migration of its own, so that the group still gets its offsets in the other partitions.
 func resumeLocal(positions []mirrorcall.GroupOffset, count func(topic string) int,
 	factsOf func(group string, x mirrorsource.Commit) resume.Facts) (migrations []GroupMigration) {
 	for _, g := range slices.SortedFunc(maps.Values(groupsOf(positions)), byName) {
@@ -60,7 +65,9 @@ func resumeLocal(positions []mirrorcall.GroupOffset, count func(topic string) in
 		for _, x := range resume.WithMissing(g.Commits, count) {
 			m.decide(x, factsOf(g.Name, x))
 		}
-		migrations = append(migrations, m)
+		failed := GroupMigration{Group: g.Name, Offsets: []mirrorsource.Commit{}, Error: m.Error}
+		m.Error = nil
+		migrations = append(migrations, failed, m)
 	}
 	return slices.DeleteFunc(migrations, GroupMigration.isEmpty)
 }
@@ -75,10 +82,10 @@ func (c topicSet) partitionCount(name string) int {
 // resumeGroups replaces the source's offsets in the migrations that have no error by those at which the groups resume here.
 // Only promoted topics are compared with the source again. A mirror has passed its own divergence check, but a promoted
 // topic's late records may not have been detected yet.
-func (l Link) resumeGroups(ctx context.Context, here topicSet, migrations []GroupMigration, active map[string]bool) error {
+func (l Link) resumeGroups(ctx context.Context, status mirrorcall.Status, migrations []GroupMigration, active map[string]bool) error {
 	var names []string
 	var all []*history
-	traced := map[kafka.TopicPartition]*history{}
+	here, traced := topicSetOf(status.Topics), map[kafka.TopicPartition]*history{}
 	for _, m := range migrations {
 		for _, x := range m.Offsets {
 			t, place := here[x.Topic], at(x.Topic, x.Partition)
@@ -98,23 +105,28 @@ func (l Link) resumeGroups(ctx context.Context, here topicSet, migrations []Grou
 	current := groupsOf(slices.DeleteFunc(local, func(p mirrorcall.GroupOffset) bool { return p.Deleted }))
 	for i, m := range migrations {
 		if m.Error == nil {
-			migrations[i].resume(here, logs, traced, current, active[m.Group])
+			migrations[i].resume(here, logs, traced, current, resumeOptions{hasMembers: active[m.Group], isPaused: status.Paused})
 		}
 	}
 	return cmp.Or(err, noLogs)
 }
 
+type resumeOptions struct{ hasMembers, isPaused bool } // whether the group runs here, and whether deletion.paused is set here
+
 func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mirror.Span, traced map[kafka.TopicPartition]*history,
-	current mirrorsource.GroupIndex, hasMembers bool) {
+	current mirrorsource.GroupIndex, o resumeOptions) {
 	all := resume.WithMissing(m.Offsets, here.partitionCount)
 	m.Offsets = []mirrorsource.Commit{}
 	for _, x := range all {
 		place, isStandby := at(x.Topic, x.Partition), here[x.Topic].Phase == standbyPhase
 		log, isKnown := logs[place]
 		f := resume.Facts{Offset: x.Offset, Current: current.OffsetAt(m.Group, x.Topic, x.Partition), Start: resume.None, End: here.end(x),
-			SharedBelow: divergedFrom(here[x.Topic], x.Partition), IsStandby: isStandby, HasMembers: hasMembers && !isStandby}
-		if copied := here[x.Topic].Partitions; isKnown && len(copied) > 0 && max(x.Offset, f.Current) != resume.None {
-			f.Start = copied[x.Partition].Start // The mirror may keep records for the group that the source has deleted.
+			SharedBelow: divergedFrom(here[x.Topic], x.Partition), IsStandby: isStandby, HasMembers: o.hasMembers && !isStandby}
+		if t := here[x.Topic]; isKnown && t.IsCopying() {
+			isHeld := o.isPaused || t.Settings[config.GroupsKey] != ""
+			// Of the records that may differ from the source's, a mirror keeps only the unchecked ones.
+			t.Losses = slices.DeleteFunc(slices.Clone(t.Losses), func(r mirrorcall.Loss) bool { return r.Cause != mirrorcall.Unchecked })
+			f.Start = f.MirrorStart(t.Partitions[x.Partition].Start, log.From, divergedFrom(t, x.Partition), isHeld)
 		} else if isKnown {
 			f.Start = log.From
 		}
@@ -130,7 +142,7 @@ func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mir
 }
 
 // logRanges returns the ranges of the topics' local partitions. A partition whose log start is not known has no entry.
-// A mirror is about to follow the source's log start offset, but it keeps unchecked records.
+// The range of a mirror begins at the source's log start offset.
 func (l Link) logRanges(ctx context.Context, here topicSet, topics []string) (map[kafka.TopicPartition]mirror.Span, error) {
 	logs := map[kafka.TopicPartition]mirror.Span{}
 	mirrors := slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return !here[name].IsCopying() })
@@ -145,9 +157,9 @@ func (l Link) logRanges(ctx context.Context, here topicSet, topics []string) (ma
 	starts, err := l.offsets(ctx, mirrors, mirrorsource.Start)
 	for _, name := range mirrors {
 		for _, p := range here[name].Partitions {
-			start := min(starts.Of(name, p.Partition), divergedFrom(here[name], p.Partition))
+			start := starts.Of(name, p.Partition)
 			if p.State != mirrorcall.Unknown && start != kafka.NoOffset && start <= p.End {
-				logs[at(name, p.Partition)] = mirror.Span{From: max(start, p.Start), To: max(p.End, p.SourceEnd)}
+				logs[at(name, p.Partition)] = mirror.Span{From: start, To: max(p.End, p.SourceEnd)}
 			}
 		}
 	}

@@ -72,13 +72,14 @@ func toStarts(positions []mirrorcall.GroupOffset, topics []mirrorcall.Topic, all
 		}
 	}
 	return resumeLocal(positions, here.partitionCount, func(group string, x mirrorsource.Commit) resume.Facts {
-		log := all[at(x.Topic, x.Partition)] // It is empty if the leader has not answered.
-		f := resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: max(log.HighWatermark, here.end(x)),
-			IsUnproven: isUnproven[at(x.Topic, x.Partition)], HasMembers: active[group] && x.Offset == resume.None}
+		log, hasAnswered := all[at(x.Topic, x.Partition)]
 		if x.Share { // A share group moves to the log start by itself.
-			f.Start = min(f.Start, x.Offset)
+			log.LogStart = min(log.LogStart, x.Offset)
+		} else if !hasAnswered {
+			log.LogStart = resume.None
 		}
-		return f
+		return resume.Facts{Offset: resume.None, Current: x.Offset, Start: log.LogStart, End: max(log.HighWatermark, here.end(x)),
+			IsUnproven: isUnproven[at(x.Topic, x.Partition)], HasMembers: active[group] && x.Offset == resume.None}
 	})
 }
 

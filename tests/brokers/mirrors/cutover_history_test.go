@@ -2,9 +2,13 @@ package mirrors_test
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/resume"
@@ -76,6 +80,66 @@ func TestHistory_ADeletedCopyIsComparedBeforeItsOffsetsCount(t *testing.T) {
 			wantDiverged(t, plan.Groups[0], 20, want)
 			s.WantPosition("billing", "orders", int64(want))
 			s.WantPosition("early", "orders", max(8, start)) // below the log start, "latest" would skip everything
+		})
+	}
+}
+
+// The source deletes records while the operator confirms the plan. The new mirror would start beyond the planned offset.
+func TestHistory_NoGroupInheritsAnOffsetThatTheSourceHasJustDeleted(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s, _ := startTwenty(t)
+		s.Target.SeekGroup("early", "orders", 8)
+		deleteMirror(s, "orders")
+		for _, isStale := range []bool{true, false} {
+			plan, err := s.Link().PlanCopy(t.Context(), cutover.CreateRequest{})
+			if err != nil {
+				t.Fatalf("plan the copy: %v", err)
+			}
+			s.Source.MustTrim("orders", 12)
+			err = s.Link().Create(t.Context(), cutover.CreateRequest{}, &plan)
+			if (err != nil) != isStale {
+				t.Fatalf("planned before the trim = %v: Create returned %v; want an error only for such a plan", isStale, err)
+			}
+		}
+		s.WantPosition("early", "orders", 12)
+	})
+}
+
+// The source deletes records while the operator confirms the plan. The mirror follows once a second, so the delay decides
+// whether it still has them when the group moves.
+func TestHistory_NoGroupMovesToAnOffsetThatTheMirrorIsAboutToDelete(t *testing.T) {
+	for i := range 11 {
+		isPaused, delay := i == 10, time.Duration(i)*time.Second/10
+		brokertest.Bubble(t, func(t *testing.T) {
+			s, _ := startTwenty(t)
+			change := []kadm.AlterConfig{{Name: config.DeletionPausedKey, Value: new(strconv.FormatBool(isPaused))}}
+			answers, err := kadm.NewClient(s.Target.Admin).AlterBrokerConfigs(t.Context(), change)
+			if err != nil || answers[0].Err != nil {
+				t.Fatalf("set deletion.paused: %v, %v", answers, err)
+			}
+			s.Source.SeekGroup("billing", "orders", 8)
+			moves, err := s.Link().PlanGroups(t.Context(), []string{"billing"})
+			if err != nil {
+				t.Fatalf("plan the migration: %v", err)
+			}
+			<-time.After(delay)
+			s.Source.MustTrim("orders", 12)
+			moves, err = s.Link().MigrateGroups(t.Context(), moves)
+			if err != nil {
+				t.Fatalf("migrate the group: %v", err)
+			}
+			m := moves[0]
+			position, start := int64(12), kafka.Offset(12)
+			changes := []cutover.Change{{Kind: resume.Raised, Topic: "orders", From: 8, To: 12}}
+			if isPaused {
+				position, start, changes = 8, 0, nil
+			}
+			<-time.After(20 * time.Second)
+			if got := s.MirrorOf("orders").Partitions[0].Start; got != start || !slices.Equal(m.Changes, changes) {
+				t.Errorf("paused = %v, delay %v: log start = %d, changes = %v; want %d and %v",
+					isPaused, delay, got, m.Changes, start, changes)
+			}
+			s.WantPosition("billing", "orders", position)
 		})
 	}
 }
