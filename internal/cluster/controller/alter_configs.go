@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -27,7 +26,7 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 		if err != nil {
 			result.Code, result.Message = err.Code, err.Message
 		} else {
-			result.Warning = cmp.Or(kept, d.warnOf(r))
+			result.Warning = joinWarnings(kept, d.warnOf(r))
 			if t := d.image.TopicByName(r.Resource.Name); r.Resource.Type == meta.ResourceTopic && kafka.IsInternalTopic(t.Name) {
 				result.Warning = joinWarnings(d.floorWarningOf(t, d.configAfter(r.Resource)), result.Warning)
 			}
@@ -66,7 +65,7 @@ func (d *decision) warnOf(r ResourceChange) string {
 	return ""
 }
 
-// alter decides on one resource. kept is the warning of keepUnnamed.
+// alter decides on one resource. kept is the warning about settings that a replacement did not remove.
 func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings, twice bool) (kept string, err *Error) {
 	if twice {
 		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
@@ -82,13 +81,19 @@ func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings
 	if err != nil {
 		return "", err
 	}
+	if c.Replace && r.Resource.Type == meta.ResourceBroker {
+		kept, err = keepAllUnnamed(r.Resource, before, after)
+		if err != nil {
+			return "", err
+		}
+	}
 	if len(after) > SettingsMax {
 		return "", refuse(kafka.ErrInvalidConfig, "%d settings, at most %d", len(after), SettingsMax)
 	}
-	if c.Replace {
-		kept = d.keepUnnamed(r.Resource, before, after)
-	}
 	if r.Resource.Type == meta.ResourceTopic {
+		if c.Replace {
+			kept = d.keepUnnamed(r.Resource, before, after)
+		}
 		removed := c.removedAfter(d, d.image.TopicByName(r.Resource.Name), r, after)
 		return kept, d.alterTopic(r.Resource, before, after, removed)
 	}

@@ -78,8 +78,8 @@ type MorePartitions struct {
 // is decided by itself: all of its changes or none.
 type AlterConfigs struct {
 	Resources []ResourceChange `json:"Resources"`
-	// Replace makes the changes, all of them Set, the whole of a resource's
-	// settings (the older AlterConfigs request); others are removed.
+	// Replace marks the older AlterConfigs request, whose changes are all Set. It removes the other settings of a topic or a
+	// group, but none of the cluster or of a broker.
 	Replace      bool            `json:"Replace"`
 	ValidateOnly bool            `json:"ValidateOnly"`
 	By           kafka.Principal `json:"By,omitzero"` // see WithPrincipal

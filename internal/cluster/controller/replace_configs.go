@@ -9,15 +9,17 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
-// keepUnnamed restores settings that a non-incremental AlterConfigs would remove as a side effect, if removing them
-// would weaken security or keep less data. It returns a warning that lists the kept settings. Rejecting the request
+// keepUnnamed restores the settings of a topic or a group that a non-incremental AlterConfigs would remove as a side
+// effect, if removing them would keep less data. It returns a warning that lists the kept settings. Rejecting the request
 // instead would permanently break tools that know only their own setting.
 func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string) string {
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(before)) {
-		if _, named := after[key]; !named && d.protects(r, before, key) {
+		if _, named := after[key]; !named && d.protects(r, key) {
 			after[key] = before[key]
 			if r.Type != meta.ResourceTopic || !d.settings().IsImpliedByTiering(key, before[key]) {
 				kept = append(kept, key+"="+clip(before[key]))
@@ -27,53 +29,49 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 	if len(kept) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("AlterConfigs replaces all settings, but these were kept although it does not name them: %s. "+
-		"IncrementalAlterConfigs removes them", strings.Join(kept, ", "))
+	return keptWarning(kept)
 }
 
-// protects reports whether removing the setting `key` from the resource would weaken security or put data at risk.
-func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
+// protects reports whether removing the setting `key` from a topic or a group would put records at risk.
+func (d *decision) protects(r meta.Resource, key string) bool {
 	switch {
-	case r.Type == meta.ResourceTopic && isTieringSetting(key) && isTiered(d.image, d.image.TopicByName(r.Name)):
-		return true
-	case r.Type == meta.ResourceTopic: // Otherwise a tool that sets only segment.ms could cause unread records to be deleted.
-		return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey || key == config.DeadLettersKey
 	case r.Type == meta.ResourceGroup: // Otherwise a tool that sets only the lock duration could disable the dead letter topic.
 		return key == config.DeadLetterTopicKey || key == config.DeadLetterCopyKey
-	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey,
-		key == config.ArchiveHistoryKey, key == config.ArchiveIntervalKey, config.IsFloorKey(key):
+	case isTieringSetting(key) && isTiered(d.image, d.image.TopicByName(r.Name)):
 		return true
-	case key == config.AcksPolicyKey: // The floor of acks.policy needs the cluster-wide default.
-		return r.IsCluster() && d.floor().Acks > config.AcksLeaderOnly
-	case key == config.DeletionPausedKey:
-		return policy.Pauses(settings)
-	case key == "log.cleaner.enable" || key == "log.cleaner.threads":
-		return config.Default().InForce(map[string]string{key: settings[key]}, nil).Cleaner.Threads == 0
-	case !config.IsPolicy(key):
-		return false
 	}
-	with := policy.Read(d.image)
-	if with.Stored == nil {
-		with = with.WithFile(d.in.Config.NodeID, d.in.Config.StaticPolicy())
-		if len(with.Unreported()) > 0 { // A broker that has not reported its configuration file yet may have a weaker default.
-			return true
+	// Otherwise a tool that sets only segment.ms could cause unread records to be deleted.
+	return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey || key == config.DeadLettersKey
+}
+
+// keepAllUnnamed restores every setting of the cluster or of a broker that a non-incremental AlterConfigs omits, and returns
+// a warning that lists them. A request that changes nothing else is refused, because it would report a removal that did not
+// happen.
+func keepAllUnnamed(r meta.Resource, before, after map[string]string) (warning string, _ *Error) {
+	var kept []string
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		if _, named := after[key]; !named {
+			after[key] = before[key]
+			kept = append(kept, key)
 		}
 	}
-	rest := maps.Clone(settings)
-	delete(rest, key)
-	without := with
-	if r.IsCluster() {
-		without.Cluster = config.PolicyIn(rest)
+	if len(kept) == 0 {
+		return "", nil
 	}
-	for _, h := range with.Hosts {
-		if meta.BrokerResource(h.ID) == r {
-			without = with.WithDynamic(h.ID, rest)
-		}
+	if !maps.Equal(before, after) {
+		return keptWarning(kept), nil
 	}
-	if without.Stored != nil {
-		without = without.Settled("")
+	remove := shell.Holdfast("cluster config set").With("--delete", "KEY")
+	if !r.IsCluster() {
+		remove = remove.With("--broker", r.Name)
 	}
-	return slices.Contains(policy.Weakened(with, without), key)
+	return "", refuse(kafka.ErrInvalidRequest, "the request changes no value, and AlterConfigs does not remove the settings of brokers "+
+		"that it omits: %s. To remove one, use IncrementalAlterConfigs or `%s`", clip(strings.Join(kept, ", ")), remove)
+}
+
+func keptWarning(kept []string) string {
+	return fmt.Sprintf("AlterConfigs replaces all settings, but these were kept although it does not name them: %s. "+
+		"IncrementalAlterConfigs removes them", strings.Join(kept, ", "))
 }
 
 // warnOfOneBroker returns a warning if the change sets a topic policy default, such as retention, on a single

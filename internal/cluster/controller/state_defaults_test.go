@@ -134,41 +134,6 @@ func TestStateDefaults_OneBrokersValueCountsAsItsFile(t *testing.T) {
 	}
 }
 
-func TestReplace_KeepsWhatProtects(t *testing.T) {
-	for _, stated := range []bool{false, true} {
-		w := newWorld(t, 3)
-		for id := 1; id <= 3 && stated; id++ {
-			w.state(id, "log.retention.ms=3000")
-		}
-		topic, cluster, one := w.plainTopic("t"), meta.ClusterResource(), meta.BrokerResource(2)
-		w.wantChange(kafka.ErrNone, cluster, "log.retention.ms=-1", "security.mode=enforce", "max.connections=5", "log.retention.bytes=9",
-			"min.insync.replicas=3", "log.cleaner.enable=false", "log.cleaner.threads=2")
-		w.wantChange(kafka.ErrNone, one, "log.cleaner.min.compaction.lag.ms=7")
-		w.wantChange(kafka.ErrNone, topic, "retention.ms=-1")
-		replace := func(r meta.Resource, word string) string {
-			c := changesOf(r, word)
-			c.Replace = true
-			return w.mustDo(c).Configs[0].Warning
-		}
-		warning := replace(cluster, "message.max.bytes=2000000")
-		replace(one, "message.max.bytes=2000000")
-		replace(topic, "segment.ms=5")
-		for key, want := range map[string]bool{"log.retention.ms": true, "security.mode": true, "min.insync.replicas": true,
-			"log.cleaner.enable": true, "log.cleaner.threads": false, "max.connections": false,
-			"log.retention.bytes": !stated} { // a file that is not stated may have a lower value
-			if _, kept := w.image.Config(cluster)[key]; kept != want || strings.Contains(warning, key) != want {
-				t.Errorf("stated %t: %s is kept: %t; %s", stated, key, kept, warning)
-			}
-		}
-		if len(w.image.Config(one)) != 2 || len(w.image.Config(topic)) != 1 {
-			t.Errorf("stated %t: broker %v, topic %v", stated, w.image.Config(one), w.image.Config(topic))
-		}
-		if replace(cluster, "log.retention.ms=1"); w.image.Config(cluster)["log.retention.ms"] != "1" {
-			t.Errorf("stated %t: what is named does not change", stated)
-		}
-	}
-}
-
 func TestStateDefaults_OffsetsLastAsLongOnEveryBroker(t *testing.T) {
 	w := newWorld(t, 2)
 	brief := fileOf(t, "offsets.retention.minutes=1")

@@ -1,15 +1,18 @@
 package api
 
-// AlterConfigs, key 33, versions 0 to 2: replaces all settings of a resource.
+// AlterConfigs, key 33, versions 0 to 2: replaces all settings of a topic or a group,
+// and sets those of a broker or the cluster.
 //
-// Behaviours: settings that are not named are removed; each resource is decided
-// by itself. IncrementalAlterConfigs (44) took its place in newer clients.
+// Behaviours: settings of a topic or a group that are not named are removed; each
+// resource is decided by itself. IncrementalAlterConfigs (44) took its place in
+// newer clients.
 //
 // Deviations from Apache Kafka:
 //   - A resource that is named twice is INVALID_REQUEST both times. Kafka does not
 //     answer within a minute.
-//   - For a broker or the cluster, security.mode stays although it is not named, and so does a
-//     setting without which less would be kept.
+//   - For a broker or the cluster, settings that are not named stay, because clients send
+//     this request to set one default. If it changes no value but omits a setting, it is
+//     INVALID_REQUEST.
 
 import (
 	"context"

@@ -57,6 +57,8 @@ func TestAudit_HearsOfChanges(t *testing.T) {
 		expect("") // validate-only requests are not audited
 		ask[*kmsg.AlterConfigsResponse](c, alterAll(false, alter(topicResource, "t", text("retention.ms"), text("1"))))
 		expect(`alter setting "topic/t" ((all others reset) retention.ms=1): NONE`)
+		ask[*kmsg.AlterConfigsResponse](c, alterAll(false, alter(brokerResource, "", text("num.partitions"), text("12"))))
+		expect(`alter setting "cluster" (num.partitions=12): NONE`)
 		for _, key := range []string{"sasl.jaas.config", "sasl.jaas.confog"} {
 			ask[*kmsg.AlterConfigsResponse](c, alterAll(false, alter(brokerResource, "1", text(key), text("hunter2"))))
 			if got := cluster.heard.take(); !strings.Contains(got, key+"=(hidden)") || strings.Contains(got, "hunter2") {

@@ -143,7 +143,7 @@ func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name stri
 			guarded++
 		}
 	}
-	if replace && name == "" { // it counts as a change of what it does not name
+	if replace && name == "" { // A controller of release 0.7.0 may remove the settings that the request does not name.
 		for key := range a.o.Quorum.Image().Config(meta.ClusterResource()) {
 			if config.IsSecurity(key) {
 				fields = []string{"Security"}

@@ -630,6 +630,7 @@ var differences = append([]difference{
 	{"32_describe_configs", "", "Resources[t].Configs[retention.groups", "ours"},
 	{"32_describe_configs", "", "Resources[t].Configs[flush.m", "every acknowledged record is on the disk"},
 	{"32_describe_configs", "", "Resources[t].Configs[min.insync.replicas]", noELR},
+	{"33_alter_configs", "a broker's settings go", "Resources[1].Error", "the request removes no setting of a broker"},
 	{"44_incremental_alter_configs", "", "Resources[1].Configs[log.retention.ms].ConfigSynonyms", "Kafka lists log.retention.hours among the synonyms of log.retention.ms; here a broker setting stands for itself"},
 	{"44_incremental_alter_configs", "", "Resources[].Configs[min.insync.replicas]", noELR},
 	{"44_incremental_alter_configs", "", "Resources[].Configs = null", noELR},

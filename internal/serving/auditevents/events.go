@@ -213,7 +213,7 @@ func createdWith(t controller.NewTopic) string {
 // changedSettings formats the requested config changes of one resource, with each value as key=value.
 func changedSettings(x controller.ResourceChange, replace bool) string {
 	var words []string
-	if replace {
+	if replace && x.Resource.Type != meta.ResourceBroker {
 		words = append(words, "(all others reset)")
 	}
 	for _, c := range x.Changes {
