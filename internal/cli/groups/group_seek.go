@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -30,6 +31,7 @@ type groupSeek struct {
 	dryRun     bool
 	export     bool
 	share      bool
+	wasAgo     bool // wasAgo is true if `to` was given as a duration before now.
 }
 
 const groupSeekLong = `The group must have no members: stop its consumers first. Consumers that use assign() are not
@@ -74,6 +76,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
 				return failure.Usagef("the target is missing: use --to, --shift, --from-file or --to-group")
 			}
+			o.fixTime(a.Streams.Clock.Now())
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.seekGroup(ctx, adm, args[0], o) })
 		})}
 	f := cmd.Flags()
@@ -96,6 +99,14 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
+}
+
+// fixTime replaces a duration before now in --to with the time that it means, so that the plan can name the flag that repeats it.
+func (o *groupSeek) fixTime(now time.Time) {
+	to, err := position.ParseTarget(o.to, now)
+	if err == nil && to.Date() != "" && strings.HasPrefix(strings.TrimLeft(o.to, "@ "), "-") {
+		o.to, o.wasAgo = "@"+to.Time().UTC().Format("2006-01-02T15:04:05.999Z"), true
+	}
 }
 
 // seekRow is one partition of a seek.
@@ -299,9 +310,12 @@ func (a *app) printSeek(rows []seekRow, o groupSeek, firstErr error) error {
 	if err != nil || firstErr != nil {
 		return display.CmpOr(err, firstErr)
 	}
-	if o.yes {
+	switch {
+	case o.yes:
 		a.Talk("offsets reset on %s", a.Target)
-	} else {
+	case o.wasAgo:
+		a.Talk("nothing was changed on %s; use --to %s --yes to apply this", a.Target, o.to)
+	default:
 		a.Talk("nothing was changed on %s; use --yes to apply this", a.Target)
 	}
 	return nil
