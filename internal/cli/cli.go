@@ -57,7 +57,9 @@ func Run(ctx context.Context, p Program, args []string) int {
 	a := &app{&command.App{Program: p}}
 	a.Streams.Out, a.Streams.Err = command.Visibly{To: p.Streams.Out}, command.Visibly{To: p.Streams.Err}
 	a.IsCompleting = slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
-	root := a.root()
+	client := connect.For(a.App)
+	a.Streams.Out, a.Streams.Err = client.NamingResults(a.Streams.Out), client.NamingMessages(a.Streams.Err)
+	root := a.root(client)
 	root.AddCommand(compat.Command(a.App)) // not among Commands: it has no manual page
 	root.SetArgs(args)
 	root.SetIn(p.Streams.In)
@@ -78,12 +80,14 @@ func Run(ctx context.Context, p Program, args []string) int {
 	if errors.As(err, &f) && f.Code == command.ExitUsage && f.Fix == "" {
 		err = &failure.Failure{Code: command.ExitUsage, Err: err, Fix: command.UsageFix(cmd, err)}
 	}
+	p.Streams.Err = client.NamingMessages(p.Streams.Err)
 	return command.Report(p.Streams, err)
 }
 
 // Commands are all commands, for what is generated from them: manual pages and completions.
 func Commands(p Program) *cobra.Command {
-	root := (&app{&command.App{Program: p}}).root()
+	a := &app{&command.App{Program: p}}
+	root := a.root(connect.For(a.App))
 	root.SetOut(p.Streams.Out)
 	strict(root)
 	return root
@@ -112,8 +116,7 @@ const rootExample = `  holdfast dev                                  three durab
 // everyday are the commands that the help lists first.
 var everyday = []string{"dev", "topic", "produce", "consume", "group", "cluster", "console", "doctor"}
 
-func (a *app) root() *cobra.Command {
-	client := connect.For(a.App)
+func (a *app) root(client *connect.App) *cobra.Command {
 	root := &cobra.Command{Use: "holdfast", Short: "A durable log broker that speaks Kafka's protocol", Long: rootLong, Example: rootExample,
 		SilenceUsage: true, SilenceErrors: true, Args: command.NoSuchCommand, RunE: command.ShowHelp}
 	root.CompletionOptions.HiddenDefaultCmd = false

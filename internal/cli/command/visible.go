@@ -17,9 +17,12 @@ func (v Visibly) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Verbatim returns w without the escaping that Visibly adds. It is for records, logs and cursor movement, which
-// must be written unchanged.
+// Verbatim returns w without the changes that Editing and Visibly make. It is for records, logs and cursor movement,
+// which must be written unchanged.
 func Verbatim(w io.Writer) io.Writer {
+	if e, ok := w.(*Editing); ok {
+		w = e.To
+	}
 	if v, ok := w.(Visibly); ok {
 		return v.To
 	}

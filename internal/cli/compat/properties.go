@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/compat/options"
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
 )
 
@@ -164,7 +165,7 @@ func (t *tool) check(p *properties) error {
 	for _, s := range p.list {
 		isTuning := slices.ContainsFunc(tuning, func(start string) bool { return strings.HasPrefix(s.Key, start) })
 		if !p.used[s.Key] && !isTuning {
-			unused = append(unused, s.Key)
+			unused = append(unused, connect.UnknownPropertyName(s))
 		}
 	}
 	if len(unused) > 0 {

@@ -26,6 +26,7 @@ type App struct {
 	problemsShown atomic.Bool // problemsShown is true once the brokers' health problems have been printed.
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	NoAnswerTimer clock.Timer
+	naming        naming
 }
 
 // New returns an App whose flags have not been parsed yet.

@@ -38,6 +38,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
+		a.beginNaming(cmd)
 		a.Needs = Needs{cmd, func() string { return a.AdminLogin().User }}
 		return a.Needs.Explain(runs(cmd, args))
 	}
@@ -53,21 +54,6 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 		}
 		return args(cmd, given)
 	}
-}
-
-// ClusterFlags returns this command's --profile, -b and -F, with which a suggested command reaches the same cluster
-// as the same user. It leaves out -X, which may contain a password.
-func (a *App) ClusterFlags() (flags []any) {
-	if a.Profile != "" {
-		flags = append(flags, "--profile", a.Profile)
-	}
-	if len(a.Brokers) > 0 {
-		flags = append(flags, "-b", strings.Join(a.Brokers, ","))
-	}
-	if a.file != "" {
-		flags = append(flags, "-F", a.file)
-	}
-	return flags
 }
 
 // localBroker is who is asked when nobody says whom: the first broker of dev, and where

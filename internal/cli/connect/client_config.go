@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -161,12 +160,12 @@ func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfi
 		if name == "transactional.id" {
 			return c, failure.Usagef("-X %s: not a client property here; produce takes --transaction --transactional-id ID", name)
 		}
-		i := sort.Search(len(clientOptions), func(i int) bool { return clientOptions[i].name >= name })
+		option, ok := findOption(name)
 		// The message says "of these commands" because the property may be valid for other Kafka clients.
-		if i == len(clientOptions) || clientOptions[i].name != name {
+		if !ok {
 			return c, failure.Usagef("-X %s: not a client property of these commands; -X list shows theirs", name)
 		}
-		if err := clientOptions[i].apply(&c, value); err != nil {
+		if err := option.apply(&c, value); err != nil {
 			return c, failure.Usagef("-X %s: %v", o, err)
 		}
 	}
@@ -176,47 +175,6 @@ func (a *App) WithOptions(c ops.ClientConfig, options []string) (ops.ClientConfi
 // isSecurity reports whether a property name, known or not, concerns TLS or SASL.
 func isSecurity(name string) bool {
 	return slices.ContainsFunc([]string{"sasl.", "ssl.", "security."}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
-}
-
-// PropertiesIn reads a client.properties file and returns its properties as KEY=VALUE options. The file may be
-// shared with other applications, so properties that have no effect here are reported and skipped.
-func (a *App) PropertiesIn(name string) ([]string, error) {
-	const most = 1 << 20
-	data, err := a.Streams.ReadText(name, most)
-	if err != nil {
-		return nil, fmt.Errorf("read the client properties: %w", err)
-	}
-	hasEffect := func(key string) bool {
-		_, described := findDescribed(key)
-		return described || slices.ContainsFunc(clientOptions, func(o clientOption) bool { return o.name == key })
-	}
-	settings, err := config.ParseProperties(data)
-	for _, s := range settings {
-		if why := s.Remark(); why != "" && hasEffect(s.Key) {
-			a.Talk("warning: %s %s: %s: %s", name, s.Origin, s.Key, why)
-		}
-	}
-	if err == nil {
-		settings, err = config.ResolveClient(config.Sources{File: settings, Env: a.Streams.Env, ReadFile: command.ReadProvided}, hasEffect)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the client properties in %s: %w", name, err)
-	}
-	if len(settings) == 0 {
-		a.Talk("warning: %s has no client properties; expected lines such as bootstrap.servers=HOST:PORT", name)
-	}
-	var known, unused []string
-	for _, s := range settings {
-		if hasEffect(s.Key) {
-			known = append(known, s.Key+"="+strings.TrimSpace(s.Value))
-		} else if !strings.HasPrefix(s.Key, "config.providers") {
-			unused = append(unused, s.Key)
-		}
-	}
-	if len(unused) > 0 {
-		a.Talk("%s: properties with no effect here: %s", name, display.Clean(strings.Join(unused, ", ")))
-	}
-	return known, nil
 }
 
 // ClientConfig builds the client configuration. In order of precedence, its sources are -b, -X, --command-config,
@@ -261,6 +219,7 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 			return c, failure.Usagef("-b %s: %v", b, err)
 		}
 	}
+	a.nameCluster(l, c)
 	// Only a config with explicit brokers is cached: a different local broker may be the one that responds next
 	// time.
 	if named && !a.NoFallback {
@@ -291,7 +250,7 @@ func (l *configLayers) read() (err error) {
 		l.fileName = l.app.Streams.Getenv("HOLDFAST_COMMAND_CONFIG")
 	}
 	if l.fileName != "" {
-		l.file, err = l.app.PropertiesIn(l.fileName)
+		l.file, err = l.app.PropertiesIn(l.fileName, len(l.app.Brokers) > 0 || brokersIn(l.app.options) != nil)
 	}
 	return err
 }
@@ -312,10 +271,11 @@ func (l *configLayers) apply() (ops.ClientConfig, error) {
 			return c, err
 		}
 	}
-	c.Brokers, c.Profile = slices.Clone(l.brokers), l.profile
+	c.Brokers = slices.Clone(l.brokers)
 	if c, err = a.WithOptions(c, l.options); err != nil {
 		return c, fmt.Errorf("profile %s: %w", l.profile, err)
 	}
+	c.Profile = l.profile
 	if a.Profile == "" {
 		if env := a.Streams.Getenv("HOLDFAST_BROKERS"); env != "" {
 			c.Brokers, c.Profile = strings.Split(env, ","), ""

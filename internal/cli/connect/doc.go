@@ -6,6 +6,8 @@
 //	app.go               App: the client flags and the connection
 //	client.go            registering the client flags, the admin client, completion of topic names
 //	client_config.go     merging -b, -X, properties files, the environment and the profile
+//	client_file.go       reading the file of -F, and refusing one whose brokers were not understood
+//	client_file_json.go  client files in librdkafka's JSON
 //	client_security.go   the files and environment variables for TLS and SASL
 //	client_diagnose.go   why a connection fails, and which setting fixes it
 //	profile.go           profiles: named clusters in one file
@@ -19,6 +21,7 @@
 //	follow.go            --wait: polling work in the cluster and showing its progress
 //	disk_hang.go         brokers that close connections because their disks hang
 //	page.go              text output whose suggested commands address the same cluster
+//	naming.go            naming the cluster in suggested commands, and the profile in changes
 //	confirm.go           confirmation before destructive changes
 //	explain.go           client errors, with cause and fix
 //	permissions.go       the ACL permissions that each command needs, for authorization errors

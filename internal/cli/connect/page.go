@@ -10,7 +10,6 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/platform/shell"
 )
 
 // Page collects a command's text output for stdout.
@@ -32,11 +31,10 @@ func (p *Page) Grid(header []any, rows [][]any) {
 // addTargetFlags adds this command's ClusterFlags to the commands suggested in `text`. The user may be
 // working with two clusters, and a suggested command must not reach the wrong one.
 func (a *App) addTargetFlags(text string) string {
-	var flags []string
-	for _, word := range a.ClusterFlags() {
-		flags = append(flags, shell.Word(fmt.Sprint(word)))
+	if a.naming.flags.Load() != nil {
+		return text // The output streams add the flags to every command.
 	}
-	return mirrorstatus.WithTargetFlags(text, strings.Join(flags, " "))
+	return mirrorstatus.WithTargetFlags(text, shellWords(a.ClusterFlags()))
 }
 
 // RetargetFix adds this command's ClusterFlags to the commands suggested in an error's fix, so that they

@@ -59,7 +59,7 @@ func (o *SecondCluster) Config(a *App) (c ops.ClientConfig, err error) {
 		c.Brokers, c.Profile, options = slices.Clone(p.Brokers), o.profile, p.Options
 	}
 	if o.file != "" {
-		inFile, err := a.PropertiesIn(o.file)
+		inFile, err := a.propertiesIn(o.file, len(o.brokers) > 0 || brokersIn(o.options) != nil, "--"+o.prefix+"-brokers")
 		if err != nil {
 			return c, err
 		}

@@ -31,6 +31,9 @@ registry, whose login goes to no other registry.
 HOLDFAST_COMMAND_CONFIG names a file with client properties. A variable can also set a single
 one: HOLDFAST_CLIENT_SASL_PASSWORD sets sasl.password.
 
+A command that can change a cluster names its profile on stderr. If a profile or a variable points
+to another cluster than the command's, the commands that it suggests have -b, -F or --profile.
+
 If the only broker that is named does not answer, commands ask another broker of its cluster.
 They know it from profiles and from earlier answers, which are kept in
 $XDG_CACHE_HOME/holdfast/clusters.json, else ~/.cache/holdfast/clusters.json.`
@@ -63,7 +66,7 @@ func (a *app) profileCreateCommand() *cobra.Command {
 				return failure.Usagef("the name of a profile must be a single word")
 			}
 			if file != "" {
-				of, err := a.PropertiesIn(file)
+				of, err := a.PropertiesIn(file, len(p.Brokers) > 0)
 				if err != nil {
 					return err
 				}

@@ -56,15 +56,15 @@ func (a *app) withSchema(cmd *cobra.Command, run func(context.Context, schemainf
 	})
 }
 
-// printSchema prints a schema's text after the header `head`. It avoids App.Show, which would rewrite any holdfast
-// command mentioned in the schema's doc strings.
+// printSchema prints a schema's text after the header `head`. It bypasses App.Show and the command's own stream, which
+// would add flags to any holdfast command mentioned in the schema's doc strings.
 func (a *app) printSchema(value any, head string, v schemainfo.Version) error {
 	return a.Print(command.Listing{Value: value, Text: func(bool) error {
-		out := a.Streams.Out
+		out := command.Verbatim(a.Streams.Out)
 		// Write redirected output unescaped, because escaping an invisible character would change the schema in the
 		// file.
-		if head == "" && !a.Streams.OutTTY {
-			out = command.Verbatim(out)
+		if head != "" || a.Streams.OutTTY {
+			out = command.Visibly{To: out}
 		}
 		_, err := fmt.Fprintln(out, head+v.Indented())
 		return err

@@ -600,7 +600,7 @@ func (d *devCluster) welcome(e devEvent) error {
 		if err := e.Clients.print(a); err != nil {
 			return err
 		}
-	} else if d.brokers[0].Listener != ops.DefaultBroker {
+	} else if a.needsBrokersFlag(d.brokers[0].Listener) {
 		flag = " -b " + shell.Word(d.brokers[0].Listener)
 		anyOf = " -b " + shell.Word(d.brokers[0].Listener+","+d.brokers[n-1].Listener)
 	}

@@ -206,7 +206,7 @@ func (d *devCluster) writeClients() error {
 	if err != nil {
 		return err
 	}
-	options, err := d.a.PropertiesIn(files.Admin)
+	options, err := d.a.PropertiesIn(files.Admin, true)
 	if err != nil {
 		return err
 	}

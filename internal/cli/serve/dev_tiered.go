@@ -33,8 +33,8 @@ func (a *app) devStore(o serverOptions) (string, error) {
 	}
 	if own, _ := b.Archive.Store(""); own.URL != "" {
 		if o.tiered {
-			return "", failure.Usagef("--tiered makes a store of its own, but %s is set; omit the flag, and run `holdfast archive init`",
-				config.ArchiveURLKey)
+			return "", failure.Usagef("--tiered makes a store of its own, but %s is set; omit the flag, and run "+
+				"`holdfast archive init -b HOST:PORT`", config.ArchiveURLKey)
 		}
 		return "", nil
 	}

@@ -415,7 +415,8 @@ func (a *app) explainStart(b *config.Broker, err error) error {
 		return failure.WithFix(err, "Another program is already listening there. --set %s=HOST:PORT selects another port.",
 			config.SchemasListenKey)
 	case errors.Is(err, syscall.EADDRINUSE):
-		return failure.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
+		return failure.WithFix(err, "Another program is already listening there; `holdfast cluster info -b HOST:PORT` shows if it "+
+			"is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
 		return failure.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that "+
 			"directory is needed.\nThen start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.",
@@ -471,7 +472,7 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 func (a *app) welcome(b *config.Broker, r command.Running, schemas string, took time.Duration) {
 	listener := strings.Join(r.Listeners(), ", ")
 	flag := ""
-	if listener != ops.DefaultBroker {
+	if a.needsBrokersFlag(listener) {
 		flag = " -b " + shell.Word(strings.Split(listener, ", ")[0])
 	}
 	fmt.Fprintf(a.Streams.Out, `Holdfast %s is ready after %d ms.
@@ -493,6 +494,11 @@ Next, in another terminal:
 Ctrl-C stops it.
 `, a.Version, took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shell.Word(a.Called()),
 		consoleText(b, r.Admin()), schemas)
+}
+
+// needsBrokersFlag reports whether a command without -b may miss the broker at `listener`.
+func (a *app) needsBrokersFlag(listener string) bool {
+	return listener != ops.DefaultBroker || a.PointsElsewhere(listener)
 }
 
 // adminText is where the metrics of a broker are that listens there.

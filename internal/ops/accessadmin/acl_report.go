@@ -215,7 +215,7 @@ func grantCommands(u RefusedUser) (steps []string) {
 	var order []place
 	for _, n := range u.Needs {
 		if n.DeniedFor != "" { // An ALLOW ACL would not help.
-			steps = appendUnique(steps, fmt.Sprintf("# %s: see %s", n.Reason, shell.Holdfast("acl list", string(n.DeniedFor))))
+			steps = appendUnique(steps, fmt.Sprintf("# %s: see `%s`", n.Reason, shell.Holdfast("acl list", string(n.DeniedFor))))
 			continue
 		}
 		p := place{n.Resource, n.Name}

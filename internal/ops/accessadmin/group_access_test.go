@@ -30,7 +30,7 @@ func TestReport_NamesGroups(t *testing.T) {
 	if list, lost := joinGroupAccess(all); fmt.Sprint(list, lost) != "[{User:ann Group:pay read topic t [a b]}] 3" {
 		t.Errorf("%v, %d lost", list, lost)
 	}
-	if steps := joinAccess(all).Refused[0].Steps; !slices.Equal(steps, []string{"# denied: see holdfast acl list Group:temps"}) {
+	if steps := joinAccess(all).Refused[0].Steps; !slices.Equal(steps, []string{"# denied: see `holdfast acl list Group:temps`"}) {
 		t.Errorf("steps against a DENY: %q", steps)
 	}
 }

@@ -106,7 +106,7 @@ func (s *Stage) noteMirror(link mirrorcall.Status, m mirrorcall.Topic) copyRange
 		h.spans[int32(p.Partition)], h.hasHoles = span{int64(p.Start), int64(p.End)}, h.hasHoles || p.Skipped > 0
 	}
 	if h.hasHoles {
-		s.note("the mirror lacks offsets, or may; `%s` at the standby lists them", shell.Holdfast("mirror losses", link.Name))
+		s.note("the mirror lacks offsets, or may; `%s` lists them", shell.Holdfast("mirror losses", link.Name).With("-b", "STANDBY"))
 	}
 	return h
 }

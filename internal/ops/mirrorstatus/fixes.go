@@ -61,7 +61,7 @@ var fixes = map[mirrorsource.Cause]string{
 
 	Unanswered:      "Ask again. If this stays, start the brokers that are down, and look at the network between them",
 	Unchecked:       "The source answers slowly, or has not committed what was copied. Start its brokers that are down",
-	OpenTransaction: "Check that its producer runs; `kafka-transactions.sh list` or `holdfast txn list` names it at the source",
+	OpenTransaction: "Check that its producer runs; `kafka-transactions.sh list` or `holdfast txn list -b SOURCE` names it at the source",
 	Withheld:        sendsNone,
 	WideWindow:      "A fail-over now loses that much. `holdfast mirror status LINK` shows what is behind",
 	UnknownWindow:   "A fail-over now may lose older records and offsets of these. `holdfast mirror status LINK` names them all",
