@@ -75,6 +75,9 @@ func TestNaming_AFileForStagingNeverDeletesInProduction(t *testing.T) {
 	typo := properties(t, "client.id=cleanup\nbootstrap.server="+c.staging)
 	c.run("topic delete orders --yes -F "+typo).want(t, 2, "line 2 looks like a list of brokers")
 	c.run("profile create typo -F "+typo).want(t, 2, "line 2 looks like a list of brokers")
+	for _, empty := range []string{"--brokers=", "--command-config=", "--profile="} {
+		c.run("topic delete orders --yes "+empty).want(t, 2, "is empty")
+	}
 	c.run("topic delete orders --yes -F $DIR/staging.json").want(t, 0, "$STAGING")
 	c.run("topic describe orders -b $STAGING").want(t, 1)
 	c.run("topic list").want(t, 0, "orders")

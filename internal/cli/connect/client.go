@@ -38,6 +38,9 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
+		if err := a.refuseEmptyFlags(cmd); err != nil {
+			return err
+		}
 		a.beginNaming(cmd)
 		a.Needs = Needs{cmd, func() string { return a.AdminLogin().User }}
 		return a.Needs.Explain(runs(cmd, args))

@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -53,6 +54,20 @@ func shellWords(words []any) string {
 		quoted[i] = shell.Word(fmt.Sprint(word))
 	}
 	return strings.Join(quoted, " ")
+}
+
+// refuseEmptyFlags fails if a flag that names the cluster is empty, as after an unset shell variable. The command would
+// otherwise go to the cluster of the current profile.
+func (a *App) refuseEmptyFlags(cmd *cobra.Command) error {
+	switch f := cmd.Flags(); {
+	case f.Changed("brokers") && len(a.Brokers) == 0:
+		return failure.Usagef("-b is empty; give it HOST:PORT, or leave it out")
+	case f.Changed("command-config") && a.file == "":
+		return failure.Usagef("-F is empty; give it a client file, or leave it out")
+	case f.Changed("profile") && a.Profile == "":
+		return failure.Usagef("--profile is empty; give it a name, or leave it out")
+	}
+	return nil
 }
 
 // beginNaming covers the messages that cmd prints before it has read its client configuration.
