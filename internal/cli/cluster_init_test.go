@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	ca "holdfast/internal/security/authority"
 	"holdfast/internal/security/certs/certstest"
 )
 
@@ -151,6 +152,127 @@ func TestCreateAdmin_SaysWhatToCheck(t *testing.T) {
 	if said := create().want(t, 1).err; strings.Count(said, "its own folder") != 2 {
 		t.Errorf("the wait and the error do not both name the usual causes: %s", said)
 	}
+}
+
+// serveInstalled starts the broker that is installed in `etc`, with a new data directory, and with hostA's port replaced by a
+// free one.
+func serveInstalled(t *testing.T, etc string) {
+	t.Helper()
+	overwrite(t, etc, "server.properties", strings.ReplaceAll(filesBelow(t, etc)["server.properties"], hostA+":9093", freeAddress()))
+	broker := program(t, "server", "--config", filepath.Join(etc, "server.properties"), "--data-dir", t.TempDir(),
+		"--admin-listen", "none", "--set", "schema.registry.listen=")
+	if err := broker.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _, _ = broker.Process.Kill(), broker.Wait() }) // Wait only reports the kill.
+}
+
+func TestCreateAdmin_CreatesTheClusterOfOneHost(t *testing.T) {
+	t.Parallel()
+	d, etc := initCluster(t, hostA), t.TempDir()
+	d.install(hostA, etc).want(t, 0)
+	serveInstalled(t, etc)
+	hf(t, "a-long-password", "cluster", "create-admin", "--password-stdin", "--config-dir", etc).want(t, 0, "root: created")
+}
+
+func TestCreateAdmin_NamesTheMissingHost(t *testing.T) {
+	t.Parallel()
+	d, etc, missing := initCluster(t, hostA, hostB), t.TempDir(), freeAddress()
+	d.install(hostA, etc).want(t, 0)
+	overwrite(t, etc, "server.properties", strings.ReplaceAll(filesBelow(t, etc)["server.properties"], hostB+":9093", missing))
+	serveInstalled(t, etc)
+	await(t, "the wait and the error name "+missing, func() bool {
+		got := hf(t, "a-long-password", "cluster", "create-admin", "--password-stdin", "--config-dir", etc, "--wait", "0s").want(t, 1)
+		return strings.Count(got.err, "no answer from "+missing) == 2
+	})
+}
+
+func TestClusterInit_OnlyASingleHostWaitsForCreateAdmin(t *testing.T) {
+	const setting = "\nbootstrap.wait.if.alone=true\n"
+	for hosts, want := range map[string]bool{"a.example": true, "a.example b.example": false} {
+		settings := filesBelow(t, initCluster(t, strings.Fields(hosts)...).folder("a.example"))["server.properties"]
+		if got := strings.Contains(settings, setting); got != want {
+			t.Errorf("the settings for %s contain %q: %v, want %v", hosts, setting, got, want)
+		}
+	}
+	dir := t.TempDir()
+	overwrite(t, dir, "server.properties", "log.dirs=/var/lib/holdfast"+setting)
+	hf(t, "", "config", "check", filepath.Join(dir, "server.properties")).want(t, 10, "without bootstrap")
+}
+
+func TestClusterAddHost_PrintsTheBootstrapOfASingleHost(t *testing.T) {
+	add := func(d clusterDir, host string) result {
+		return d.hf(strings.Repeat("5a", 32), "cluster", "add-host", "--secret-file", "-", host)
+	}
+	const two = "bootstrap=a.example:9093,b.example:9093"
+	d := initCluster(t, "a.example")
+	add(d, "b.example").want(t, 0, "bootstrap of a.example", two+"\n")
+	add(d, "c.example").want(t, 0, two+",c.example:9093\n")
+	settings := filesBelow(t, d.folder("a.example"))["server.properties"]
+	overwrite(t, d.folder("a.example"), "server.properties", strings.Replace(settings, "bootstrap=a.example:9093", two, 1))
+	add(d, "d.example").want(t, 0).without(t, "bootstrap")
+
+	d = initCluster(t, "a.example")
+	if err := os.RemoveAll(d.folder("a.example")); err != nil {
+		t.Fatal(err)
+	}
+	add(d, "b.example").want(t, 0, two+"\n")
+}
+
+func TestClusterInit_WantsTheRootOfACompanyCA(t *testing.T) {
+	root := certstest.New(t)
+	policy := root.Intermediate(t, "policy", time.Hour)
+	issuing := policy.Intermediate(t, "issuing", time.Hour)
+	other := certstest.New(t).Intermediate(t, "other", time.Hour)
+	for name, x := range map[string]struct{ file, missing string }{
+		"an intermediate alone":    {issuing.PEM(), "CN=policy"},
+		"no root":                  {issuing.PEM() + policy.PEM(), "CN=Test authority"},
+		"a gap":                    {issuing.PEM() + root.PEM(), "CN=policy"},
+		"another root of its name": {policy.PEM() + certstest.New(t).PEM(), "CN=Test authority"},
+		"the whole chain":          {issuing.PEM() + policy.PEM() + root.PEM(), ""},
+		"the root first":           {root.PEM() + policy.PEM(), ""},
+		"a cross-signed root":      {root.PEM() + root.Renewed(t, other, time.Hour).PEM(), ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			overwrite(t, dir, "company.pem", x.file)
+			got := clusterDir{t, filepath.Join(dir, "cluster")}.hf("", "cluster", "init", hostA, "--ca", filepath.Join(dir, "company.pem"))
+			if x.missing == "" {
+				got.want(t, 0)
+			} else {
+				got.want(t, 1, `not its issuer "`+x.missing+`"`, "up to the root")
+			}
+		})
+	}
+}
+
+func TestCert_SaysThatTheCAEnds(t *testing.T) {
+	d, etc := initCluster(t, hostA, hostB), t.TempDir()
+	d.hf("", "cert", "broker").want(t, 0).without(t, "warning")
+	old, err := ca.Create("old", time.Now().AddDate(-10, 0, 10))
+	if err != nil {
+		t.Fatal(err)
+	}
+	overwrite(t, d.path, "ca.pem", old.Certificate)
+	overwrite(t, d.path, "ca.key", old.Key)
+	warning := `the CA "CN=old" expires on ` + old.Expires.UTC().Format(time.DateOnly)
+	if said := d.hf("", "cert", "broker").want(t, 0, "Replace the CA").err; strings.Count(said, warning) != 1 {
+		t.Errorf("the renewal says %q, want %q once", said, warning)
+	}
+	d.install(hostA, etc).want(t, 0, "broker.pem: installed", warning)
+	d.hf("", "cert", "client", "billing").want(t, 0, warning)
+	d.hf(strings.Repeat("5a", 32), "cluster", "add-host", "--secret-file", "-", "c.example").want(t, 0, warning)
+
+	// While clients trust both CAs, only the one that issues counts.
+	next, err := ca.Create("next", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	overwrite(t, d.path, "ca.key", next.Key)
+	overwrite(t, d.path, "ca.pem", next.Certificate+old.Certificate)
+	overwrite(t, etc, "ca.pem", next.Certificate+old.Certificate)
+	d.hf("", "cert", "broker").want(t, 0).without(t, "warning")
+	d.install(hostA, etc).want(t, 0, "broker.pem: installed").without(t, "warning")
 }
 
 func TestCertBroker_WarnsOfAnUnlistedHost(t *testing.T) {

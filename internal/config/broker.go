@@ -127,6 +127,7 @@ type Cluster struct {
 	Role              kafka.Role
 	Bootstrap         []string // HOST:PORT; empty: this broker alone
 	BootstrapAbsent   []string // of these founding does not wait for
+	WaitsIfAlone      bool     // without other brokers, it creates a cluster only on request
 	SuggestOthers     []string // keys of the file, the environment or the flags that suggest other brokers
 	SecretFile        string   // empty: the one of this user, on loopback only
 	NetworkTrusted    bool
@@ -374,6 +375,7 @@ func (b *Broker) fill(v map[string]Value) {
 		Role:              roleOf(v["process.roles"].List),
 		Bootstrap:         v["bootstrap"].List,
 		BootstrapAbsent:   v["bootstrap.absent"].List,
+		WaitsIfAlone:      v[WaitIfAloneKey].Bool,
 		SecretFile:        v["broker.secret.file"].Text,
 		NetworkTrusted:    v["broker.network.trusted"].Bool,
 		ReplicaLagMax:     millis(v["replica.lag.time.max.ms"].Int),
@@ -431,6 +433,10 @@ func (b *Broker) checkCluster() []*ValueError {
 		if !slices.Contains(b.Bootstrap, a) {
 			return []*ValueError{{Key: "bootstrap.absent", Value: clip(a), Cause: "it is not one of the addresses in bootstrap"}}
 		}
+	}
+	if b.WaitsIfAlone && len(b.Bootstrap) == 0 {
+		return []*ValueError{{Key: WaitIfAloneKey, Value: "true",
+			Cause: "without bootstrap, a broker creates a cluster at once: set bootstrap=HOST:PORT,..., or remove this setting"}}
 	}
 	if text := b.layers.static[VotersKey]; text != "" { // in a file it would have no effect
 		return []*ValueError{{Key: VotersKey, Value: clip(text), Cause: "the whole cluster shares this list: change it with `" +

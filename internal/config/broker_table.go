@@ -198,6 +198,9 @@ var brokerTable = []Key{
 		Doc:    "The maximum number of members of a group."},
 }
 
+// WaitIfAloneKey is the setting that keeps a single broker from creating a cluster unasked.
+const WaitIfAloneKey = "bootstrap.wait.if.alone"
+
 // brokerClusterTable is what brokers of a cluster have to do with each other.
 var brokerClusterTable = []Key{
 	{Name: "bootstrap", Type: List, NoDefault: true, Rule: Rule{Text: "HOST:PORT,HOST:PORT,...", Check: addresses}, Importance: High,
@@ -209,6 +212,9 @@ var brokerClusterTable = []Key{
 		Travel: local,
 		Doc: "Addresses in bootstrap that a new cluster does not wait for. List one only if you are sure that no cluster exists " +
 			"there: the new cluster would replace it, and its records would be lost."},
+	{Name: WaitIfAloneKey, Type: Bool, Default: "false", Importance: Low, Travel: local,
+		Doc: "If bootstrap leads to no other broker, a broker with an empty directory creates a cluster only when `cluster create-admin` " +
+			"asks for one. It therefore creates no second cluster after it has lost its disk. `cluster init` sets this for a single host."},
 	{Name: "broker.secret.file", Type: String, Derived: "a file of this user, created by the first broker if every listener is on loopback",
 		Importance: High, Travel: local,
 		Doc: "A file with the secret that brokers share: 64 or more hexadecimal digits, the same on each broker, readable only by its " +

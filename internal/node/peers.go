@@ -151,6 +151,9 @@ func (n *Node) services() api.Services {
 			if peer.IsProbe(q) {
 				return peer.AnswerProbe(q, n.ownLink(from.Broker))
 			}
+			if q.RequestsCluster {
+				return n.answerClusterRequest(from, q)
+			}
 			if own := n.identity(); !own.Cluster.IsZero() && from.Cluster == own.Cluster && len(q.State.Addresses) > 0 {
 				n.peers.Told(from.Broker, q.State.Addresses[:min(len(q.State.Addresses), founding.AddressesMax)])
 			}
@@ -205,6 +208,18 @@ func (n *Node) services() api.Services {
 			return &out
 		},
 	}
+}
+
+// answerClusterRequest answers lifecycle.RequestCluster.
+func (n *Node) answerClusterRequest(from auth.Identity, q *wire.FoundingProbeRequest) *wire.FoundingProbeResponse {
+	out := n.founder.Probe(from, q)
+	if n.founder.AllowAlone() {
+		return out // The stored reason to wait is outdated now.
+	}
+	if reason := n.waits.Load(); reason != nil {
+		out.WaitsFor = *reason
+	}
+	return out
 }
 
 // others are the other brokers as lifecycle sees them.

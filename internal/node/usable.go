@@ -16,7 +16,7 @@ import (
 // registry, group coordinators and OAUTHBEARER keys. It omits checks that have nothing to report.
 func (n *Node) serviceChecks() []finding.Finding {
 	image := n.quorum.Image()
-	list := []finding.Finding{n.bootstrapCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
+	list := []finding.Finding{n.bootstrapCheck(image), n.rejoinCheck(image), n.proof.check(liveOthers(image, n.dir.Identity().NodeID))}
 	if n.o.Config.Role.HoldsPartitions() {
 		s := n.schemas.registrar.Status()
 		list = append(list, healthcheck.SchemaRegistry(s.IsUnloaded, s.Bytes, s.BytesMax))
@@ -54,4 +54,18 @@ func (n *Node) bootstrapCheck(image *meta.Image) finding.Finding {
 		return finding.Finding{}
 	}
 	return healthcheck.Alone(n.o.Config.SuggestOthers)
+}
+
+// rejoinCheck reports a broker that has other brokers in its cluster, but not in its bootstrap setting.
+func (n *Node) rejoinCheck(image *meta.Image) finding.Finding {
+	if !n.founder.NamesOnlyItself() {
+		return finding.Finding{}
+	}
+	var members []string
+	for _, b := range image.Brokers() {
+		if address := n.addressOf(b); address != "" {
+			members = append(members, address)
+		}
+	}
+	return healthcheck.CannotRejoin(members, n.o.Config.WaitsIfAlone)
 }

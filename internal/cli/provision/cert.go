@@ -2,6 +2,7 @@ package provision
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,9 @@ import (
 	"holdfast/internal/security/clientfile"
 )
 
+// sayReplaceCA is the advice for a CA that expires, or whose key is lost.
+const sayReplaceCA = "Clients must trust a new CA before the brokers use it: see \"Replace the CA\" in docs/guide/security.md."
+
 func (a *app) certCommand() *cobra.Command {
 	return command.Parent("cert", "Issue and renew the certificates of brokers and clients", nil,
 		a.certCACommand(), a.certBrokerCommand(), a.certClientCommand())
@@ -26,6 +30,14 @@ func (a *app) certCommand() *cobra.Command {
 
 func validUntil(end time.Time) string {
 	return "certificate valid until " + end.UTC().Format(time.DateOnly)
+}
+
+// warnOfEndingCA says that a certificate cannot be renewed beyond the expiry of `ca`. It does nothing if `ca` is nil.
+func (a *app) warnOfEndingCA(ca *x509.Certificate) {
+	if ca != nil {
+		a.Talk("warning: the CA %q expires on %s, and no certificate that it issues works after that.\n%s",
+			ca.Subject, ca.NotAfter.UTC().Format(time.DateOnly), sayReplaceCA)
+	}
 }
 
 func (a *app) certCACommand() *cobra.Command {
@@ -72,6 +84,7 @@ func (a *app) certBrokerCommand() *cobra.Command {
 				return err
 			}
 			a.warnOfUnlisted(&d, names)
+			a.warnOfEndingCA(issuer.Ending(a.Streams.Clock.Now()))
 			var failed error
 			for _, name := range names {
 				failed = errors.Join(failed, a.issueBroker(issuer, ca, d.hostFolder(name), append([]string{name}, aliases...)))
@@ -164,6 +177,7 @@ func (a *app) issueClient(d *directory, user string) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfEndingCA(issuer.Ending(a.Streams.Clock.Now()))
 	pair, err := issuer.IssueClient(user, a.Streams.Clock.Now())
 	if err != nil {
 		return err

@@ -12,17 +12,23 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/security"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 )
 
 const createAdminLong = `Run this as root on one host of a new cluster, with admin/root.password from "cluster init". It waits
 until the cluster has formed, and logs in with the broker secret. It then does the same as
-"acl grant admin root" and "user create root". If that user exists, it changes nothing.`
+"acl grant admin root" and "user create root". If that user exists, it changes nothing.
+
+The broker of a "cluster init" with one host creates its cluster only when this command asks. Do not run
+the command for a broker that has lost its disk, and should rejoin other brokers.`
 
 func (a *app) createAdminCommand() *cobra.Command {
 	var source security.PasswordSource
@@ -73,8 +79,9 @@ func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
 	if len(c.Brokers) == 0 || c.SecretFile == "" {
 		return c, failure.WithFix(fmt.Errorf("%s lacks advertised.listeners or broker.secret.file", file), fix)
 	}
-	// A host behind NAT does not have its advertised address, so loopback is tried next.
-	if _, port, err := net.SplitHostPort(c.Brokers[0]); err == nil {
+	// A host behind NAT does not have its advertised address, so loopback is tried next. Beside a broker that advertises
+	// a loopback address, 127.0.0.1 may be another broker.
+	if _, port, err := net.SplitHostPort(c.Brokers[0]); err == nil && !config.IsLoopback(c.Brokers[0]) {
 		c.Brokers = append(c.Brokers, net.JoinHostPort("127.0.0.1", port))
 	}
 	_, err = a.BrokerSecrets(c)
@@ -85,8 +92,12 @@ func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
 const formationChecks = "check that each host has installed its own folder and runs its broker, that all host names resolve,\n" +
 	"and that port " + clientPort + " is open between the hosts. `journalctl -u holdfast` shows what a broker waits for."
 
+// reasonInterval is the least time between two reports of what the broker waits for.
+const reasonInterval = 10 * time.Second
+
 func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wait time.Duration) error {
 	began, hasExplained := a.Streams.Clock.Now(), false
+	said, saidAt := "", time.Time{}
 	for {
 		existed, err := creation.try(ctx)
 		if existed {
@@ -100,6 +111,13 @@ func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wa
 			hasExplained = true
 			a.Talk("waiting for up to %s until all brokers have started and formed the cluster", units.Duration(wait))
 			a.Talk("If this lasts, %s", formationChecks)
+		}
+		if reason := creation.requestCluster(ctx); reason != "" {
+			err = fmt.Errorf("this host's broker is waiting: %s", reason)
+			if reason != said && a.Streams.Clock.Since(saidAt) >= reasonInterval {
+				a.Talk("%v", err)
+				said, saidAt = reason, a.Streams.Clock.Now()
+			}
 		}
 		if a.Streams.Clock.Since(began) >= wait || !clock.Wait(ctx, a.Streams.Clock, time.Second, nil) {
 			return failure.WithFix(fmt.Errorf("create the user %s: %w", administrator, err),
@@ -115,6 +133,21 @@ type adminCreation struct {
 	password string
 	// isNew is true once an attempt has found no such user. A later one may find the user that it has created itself.
 	isNew bool
+}
+
+// requestCluster asks this host's broker to create the cluster, and returns what the broker waits for. It returns "" if the
+// broker waits for nothing, or cannot be asked; the error of `try` then says why.
+func (c *adminCreation) requestCluster(ctx context.Context) string {
+	secrets, err := c.BrokerSecrets(c.client)
+	if err != nil {
+		return ""
+	}
+	for _, address := range c.client.Brokers {
+		if reason, err := lifecycle.RequestCluster(ctx, env.NewReal(), address, secrets[0]); err == nil {
+			return reason
+		}
+	}
+	return ""
 }
 
 // try creates the ACLs before the user, so that an interrupted command can be repeated.

@@ -3,6 +3,7 @@ package provision
 import (
 	"bytes"
 	"cmp"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -93,20 +94,20 @@ func (d *directory) createCA(now time.Time) error {
 	return files{caFile: []byte(pair.Certificate), caKeyFile: []byte(pair.Key)}.writeTo(d.path)
 }
 
-// readCA returns the certificates in a truststore as PEM. A private key in the same file is left out.
-func readCA(name string) (string, error) {
+// readCA returns the certificates in a truststore. A private key in the same file is left out.
+func readCA(name string) ([]*x509.Certificate, error) {
 	all, err := certs.ReadTruststore(vfs.OS{}, config.Truststore{Location: name})
 	if err != nil {
 		// The outer error names a broker's setting, which is not involved here.
-		return "", fmt.Errorf("read the CA's certificate from %s: %w", name, cmp.Or(errors.Unwrap(err), err))
+		return nil, fmt.Errorf("read the CA's certificate from %s: %w", name, cmp.Or(errors.Unwrap(err), err))
 	}
 	for _, c := range all {
 		// Certificates before version 3 cannot say whether they are a CA's.
 		if !c.IsCA && c.Version >= 3 {
-			return "", fmt.Errorf("the certificate %q in %s is not that of a CA: use the certificate of its issuer", c.Subject, name)
+			return nil, fmt.Errorf("the certificate %q in %s is not that of a CA: use the certificate of its issuer", c.Subject, name)
 		}
 	}
-	return authority.PEM(all), nil
+	return all, nil
 }
 
 // ca returns the certificate of the cluster's CA as PEM.
@@ -115,7 +116,7 @@ func (d *directory) ca() (string, error) {
 	if err != nil {
 		return "", failure.WithFix(err, "Name the directory that `cluster init` or `cert ca` wrote with --dir.")
 	}
-	return ca, nil
+	return authority.PEM(ca), nil
 }
 
 // errNoCAKey means that the cluster uses a company's CA, or that the operator keeps the key elsewhere.
@@ -130,7 +131,8 @@ func (d *directory) issuer() (*authority.Authority, string, error) {
 	key, err := readFile(d.file(caKeyFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ca, failure.WithFix(errNoCAKey,
-			"Get the certificate from the CA's owner. If you have the key, save it as %s.", d.file(caKeyFile))
+			"Get the certificate from the CA's owner. If you have the key, save it as %s.\nIf it is lost, you need a new CA. %s",
+			d.file(caKeyFile), sayReplaceCA)
 	}
 	if err != nil {
 		return nil, "", err

@@ -9,5 +9,6 @@
 //	init.go          cluster init and add-host
 //	cert.go          cert ca, broker and client
 //	install.go       cluster install
+//	account.go       the system user who owns a broker's files
 //	create_admin.go  cluster create-admin
 package provision

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops/failure"
 )
 
@@ -83,6 +84,10 @@ func (h host) settings(all []host) []byte {
 	if h.Rack != "" {
 		text = fmt.Appendf(text, "broker.rack=%s\n", h.Rack)
 	}
+	bootstrap := strings.Join(addresses(all), ",")
+	if len(all) == 1 {
+		bootstrap += "\n# With an empty disk, only `holdfast cluster create-admin` creates a cluster.\n" + config.WaitIfAloneKey + "=true"
+	}
 	return fmt.Appendf(text, `advertised.listeners=SASL_SSL://%s
 listeners=SASL_SSL://%s
 bootstrap=%s
@@ -96,6 +101,6 @@ broker.secret.file=%s
 ssl.keystore.location=%s
 # Enforces ACLs from the first start.
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-`, net.JoinHostPort(h.Name, clientPort), net.JoinHostPort(bind, clientPort), strings.Join(addresses(all), ","),
+`, net.JoinHostPort(h.Name, clientPort), net.JoinHostPort(bind, clientPort), bootstrap,
 		net.JoinHostPort(bind, "9644"), net.JoinHostPort(bind, "8081"), configDir+"/"+secretFile, configDir+"/"+keystoreFile)
 }

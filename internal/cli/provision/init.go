@@ -14,6 +14,8 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/auth"
+	"holdfast/internal/security/authority"
+	"holdfast/internal/security/certs"
 	"holdfast/internal/security/clientfile"
 )
 
@@ -46,7 +48,7 @@ func (a *app) initCommand() *cobra.Command {
 			return d.create(func() error { return a.writeCluster(&d, all, companyCA) })
 		})}
 	d.flag(cmd)
-	cmd.Flags().StringVar(&companyCA, "ca", "", "file with the certificate of your own CA, which then issues the brokers' certificates")
+	cmd.Flags().StringVar(&companyCA, "ca", "", "file with your own CA's certificates, up to its root; that CA then issues the brokers' ones")
 	return cmd
 }
 
@@ -79,7 +81,12 @@ func (a *app) writeCA(d *directory, companyCA string) error {
 	if err != nil {
 		return err
 	}
-	return files{caFile: []byte(ca)}.writeTo(d.path)
+	if last := certs.WithoutRoot(ca); last != nil {
+		return failure.WithFix(fmt.Errorf("%s has the intermediate CA %q, but not its issuer %q", companyCA, last.Subject, last.Issuer),
+			"Clients that use OpenSSL, such as librdkafka and Node.js, trust only a chain that ends in a self-signed root.\n"+
+				"Append the missing certificates, up to the root, to the file.")
+	}
+	return files{caFile: []byte(authority.PEM(ca))}.writeTo(d.path)
 }
 
 // writeHost writes the folder of `h`. Without the CA's key, it leaves the keystore to the operator.
@@ -91,6 +98,7 @@ func (a *app) writeHost(d *directory, h host, all []host, secret auth.Secret) er
 	f := files{settingsFile: h.settings(all), secretFile: []byte(secret.Text()), caFile: []byte(ca)}
 	remark := "; save its key and certificate chain there as " + keystoreFile
 	if issuer != nil {
+		a.warnOfEndingCA(issuer.Ending(a.Streams.Clock.Now()))
 		pair, err := issuer.IssueBroker([]string{h.Name}, a.Streams.Clock.Now())
 		if err != nil {
 			return err
@@ -168,12 +176,33 @@ func (a *app) addHostCommand() *cobra.Command {
 				return err
 			}
 			a.Talk("Before you install the folder, copy your own settings into its %s, above all any other listeners.", settingsFile)
+			if first := existing[0]; d.namesOnlyItself(first, len(existing) == 1) {
+				a.Talk("The bootstrap of %s names only itself, so that broker could not rejoin with an empty disk. Once the new broker\n"+
+					"runs, change this line in %s and in the host's %s/%s, and restart it:\n  bootstrap=%s",
+					first.Name, filepath.Join(d.hostFolder(first.Name), settingsFile), configDir, settingsFile,
+					strings.Join(addresses(all), ","))
+			}
 			return d.saveHosts(all)
 		})}
 	d.flag(cmd)
 	cmd.Flags().StringVar(&secretCopy, "secret-file", "", "a copy of a running broker's secret; - reads standard input")
 	cmd.Flags().Int32Var(&id, "id", 0, "the broker's id, if the next one belongs to a broker that was added by hand")
 	return cmd
+}
+
+// namesOnlyItself reports whether the bootstrap setting in a host's folder has only the host's own address. It returns
+// `otherwise` if the folder's settings cannot be read.
+func (d *directory) namesOnlyItself(h host, otherwise bool) bool {
+	folder := d.hostFolder(h.Name)
+	text, err := readFile(filepath.Join(folder, settingsFile))
+	if err != nil {
+		return otherwise
+	}
+	settings, err := parseSettings(text, folder)
+	if err != nil {
+		return otherwise
+	}
+	return slices.Contains(advertised(settings), settings["bootstrap"])
 }
 
 // checkUnlisted refuses to add a host again. A new folder would not help, because `cluster install` never replaces a secret.

@@ -11,10 +11,8 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -51,15 +49,15 @@ func (a *app) installCommand() *cobra.Command {
 			return a.startService(cmd.Context())
 		})}
 	cmd.Flags().StringVar(&to, "config-dir", configDir, "the broker's configuration directory")
-	cmd.Flags().StringVar(&owner, "owner", "holdfast", "the system user who runs the broker")
+	cmd.Flags().StringVar(&owner, "owner", "holdfast", "the name or the uid of the system user who runs the broker")
 	cmd.Flags().BoolVar(&start, "start", false, "also enable and start the systemd service")
 	return cmd
 }
 
 func (a *app) install(ctx context.Context, folder, to, ownerName string) error {
-	owner, err := lookUpAccount(ownerName)
+	owner, err := lookUpAccount(ctx, ownerName)
 	if err != nil {
-		return failure.WithFix(err, "Install the package first, or name the broker's system user with --owner.")
+		return failure.WithFix(err, "Install the package first, or give the name or the uid of the broker's system user with --owner.")
 	}
 	to, err = filepath.Abs(to)
 	if err != nil {
@@ -93,6 +91,7 @@ func (a *app) install(ctx context.Context, folder, to, ownerName string) error {
 			return err
 		}
 	}
+	a.warnOfEndingCA(i.endingCA)
 	if planned[settingsFile] == nil {
 		return nil
 	}
@@ -143,6 +142,7 @@ type installation struct {
 	sample             map[string]string // sample has the only settings that may be replaced.
 	offered, installed files             // These are the files in `folder` and in `to`. plan reads them.
 	expires            time.Time         // expires is when the offered certificate expires. plan reads it.
+	endingCA           *x509.Certificate // endingCA is an issuer that does not outlast that certificate, or nil. plan finds it.
 }
 
 // plan returns the files to write, or the reason why none may be written.
@@ -282,11 +282,17 @@ func (i *installation) checkCertificate(settings map[string]string, now time.Tim
 	if err != nil {
 		return err
 	}
-	_, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: certs.Pool(roots), Intermediates: certs.Pool(chain), CurrentTime: now})
+	verified, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: certs.Pool(roots), Intermediates: certs.Pool(chain), CurrentTime: now})
 	if err != nil {
 		return failure.WithFix(fmt.Errorf("clients that trust %s would refuse %s, so nothing was installed: %w", ca, keystore, err),
 			"Check that the certificate is from this cluster's CA, that any intermediate certificates of its chain follow it in\n"+
 				"the file, and that the clock is right.")
+	}
+	if issuers := verified[0][1:]; len(issuers) > 0 {
+		first := certs.FirstToExpire(issuers[0], slices.Concat(roots, chain))
+		if !first.NotAfter.After(i.expires) {
+			i.endingCA = first
+		}
 	}
 	addresses := advertised(settings)
 	isCovered := func(address string) bool {
@@ -298,19 +304,6 @@ func (i *installation) checkCertificate(settings map[string]string, now time.Tim
 			"Check that this is the host's own folder, and that the certificate has the host as a subject alternative name.")
 	}
 	return nil
-}
-
-// account is a system user.
-type account struct{ uid, gid int }
-
-func lookUpAccount(name string) (account, error) {
-	found, err := user.Lookup(name)
-	if err != nil {
-		return account{}, err
-	}
-	uid, uidErr := strconv.Atoi(found.Uid)
-	gid, gidErr := strconv.Atoi(found.Gid)
-	return account{uid, gid}, errors.Join(uidErr, gidErr)
 }
 
 // installFile replaces a file atomically and durably, so that a running broker never reads a partial file, or one with

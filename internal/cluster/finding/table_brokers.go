@@ -112,6 +112,9 @@ var (
 	NoBootstrap = controllers.declare(Kind{Code: "no-bootstrap", Severity: Warning, Check: "bootstrap",
 		Meaning: "Brokers that started without `bootstrap` have formed separate clusters.",
 		Remedy:  "Copy out the records that you need, and [start one new cluster](../guide/install.md#start-a-new-cluster)."})
+	BootstrapOnlySelf = controllers.declare(Kind{Code: "bootstrap-only-self", Severity: Warning, Check: "bootstrap",
+		Meaning: "A broker's `bootstrap` names no other member, so the broker could not rejoin with an empty disk.",
+		Remedy:  "Add the other brokers to its `bootstrap`, and [restart it](../guide/upgrade.md#restart-brokers)."})
 )
 
 // These kinds are in the section "The network between brokers".

@@ -74,3 +74,17 @@ func Alone(settings []string) (c finding.Finding) {
 	}
 	return c
 }
+
+// CannotRejoin warns of a broker whose bootstrap setting names only itself, unless it is its cluster's only member.
+// `members` has the addresses of all brokers, and `waits` is the broker's bootstrap.wait.if.alone.
+func CannotRejoin(members []string, waits bool) finding.Finding {
+	if len(members) < 2 {
+		return finding.Finding{}
+	}
+	effect := "create a second, empty cluster"
+	if waits {
+		effect = "not find its cluster"
+	}
+	return finding.BootstrapOnlySelf.Newf("this broker was started with only its own address in bootstrap, so with an empty disk "+
+		"it would %s. Set bootstrap=%s, and restart it", effect, strings.Join(members, ","))
+}

@@ -67,5 +67,6 @@
 //	recovery.go   partitions without a leader
 //	marks.go      high watermarks of partitions that others hold
 //	found.go      founding or joining a cluster
+//	request.go    a command's request for a new cluster
 //	run.go        the goroutines
 package lifecycle

@@ -56,6 +56,8 @@ type Founder struct {
 		// strange are the addresses of which the log has said that they have another
 		// broker secret.
 		strange map[string]bool
+		// aliases are the addresses, other than those in Own, at which this broker has reached itself.
+		aliases []string
 	}
 }
 
@@ -81,7 +83,7 @@ func NewFounder(o FounderOptions) (*Founder, error) {
 		return nil, fmt.Errorf("read the identity of the data directory: %w", err)
 	}
 	f.mu.state = founding.State{Broker: id.NodeID, Directory: id.DirectoryID, Role: o.Config.Role, Addresses: founding.Canonical(o.Config.Bootstrap),
-		Proposal: proposal, ClusterID: id.ClusterID, Founding: id.Founding, Level: uint16(o.Level)}
+		Proposal: proposal, ClusterID: id.ClusterID, Founding: id.Founding, Level: uint16(o.Level), WaitsIfAlone: o.Config.WaitsIfAlone}
 	switch {
 	case id.Founded:
 		f.mu.state.Phase = founding.Founded
@@ -114,6 +116,30 @@ func (f *Founder) State() founding.State { return f.state() }
 // Founded tells that the metadata of the cluster is durable here.
 func (f *Founder) Founded(id kafka.ClusterID) {
 	f.change(func(s *founding.State) { s.Phase, s.ClusterID = founding.Founded, id })
+}
+
+// AllowAlone lets this process create a cluster without other brokers. It reports whether that was forbidden before.
+func (f *Founder) AllowAlone() (wasForbidden bool) {
+	f.change(func(s *founding.State) { wasForbidden, s.WaitsIfAlone = s.WaitsIfAlone, false })
+	return wasForbidden
+}
+
+// NamesOnlyItself reports whether bootstrap is set, and all its addresses are known to be this broker's own.
+func (f *Founder) NamesOnlyItself() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	isOther := func(address string) bool {
+		return !slices.Contains(f.o.Own, address) && !slices.Contains(f.mu.aliases, address)
+	}
+	return len(f.mu.state.Addresses) > 0 && !slices.ContainsFunc(f.mu.state.Addresses, isOther)
+}
+
+func (f *Founder) noteAlias(address string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !slices.Contains(f.mu.aliases, address) {
+		f.mu.aliases = append(f.mu.aliases, address)
+	}
 }
 
 // Probe answers a broker that looks for a cluster. It never waits.
@@ -331,6 +357,7 @@ func (f *Founder) know(ctx context.Context, addresses []string) (silent []string
 		case errors.As(err, &refused) && refused.Code == kafka.ErrInconsistentClusterID:
 			others[i] = &ForeignClusterError{Own: self.ClusterID, Address: address, Says: refused.Reason, Founding: refused.Founding}
 		case errors.Is(err, peer.ErrSelf):
+			f.noteAlias(address)
 			known[i] = true
 			return
 		case isTwin(err):
@@ -480,10 +507,13 @@ func OwnAddresses(listeners []config.Listener, ports []int) (own []string) {
 		if !l.Bind.Wildcard() {
 			add(l.Bind.Host)
 		}
-		if l.Bind.Wildcard() || l.Bind.Loopback() {
-			for _, name := range []string{"127.0.0.1", "localhost", "::1"} {
-				add(name)
-			}
+		// Another broker may listen on the same port of every loopback address that this listener does not bind.
+		if l.Bind.Wildcard() || l.Bind.Host == "127.0.0.1" || l.Bind.Host == "localhost" {
+			add("127.0.0.1")
+			add("localhost")
+		}
+		if l.Bind.Wildcard() {
+			add("::1")
 		}
 	}
 	slices.Sort(own)

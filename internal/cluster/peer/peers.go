@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"math"
 	"net"
 	"slices"
 	"strconv"
@@ -17,6 +18,10 @@ import (
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/auth/seal"
 )
+
+// CommandID is the broker id under which a command connects to brokers. A command cannot use the id of the broker that
+// it works for, which may be running: a broker refuses connections from a peer with its own id.
+const CommandID = kafka.BrokerID(math.MaxInt32)
 
 // Purpose keeps apart what must not wait for each other: a connection answers in
 // the order it was asked.

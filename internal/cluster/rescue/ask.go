@@ -3,7 +3,6 @@ package rescue
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -19,14 +18,8 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-const (
-	// askTimeout limits one attempt to query an address, after the lookup of its name.
-	askTimeout = 5 * time.Second
-	// askerID is the broker id under which the recovery tool connects to brokers. The tool cannot use the id stored in
-	// the data directory: the directory may be a copy from a broker that is still running, and a broker refuses
-	// connections from a peer with the same broker id.
-	askerID = kafka.BrokerID(math.MaxInt32)
-)
+// askTimeout limits one attempt to query an address, after the lookup of its name.
+const askTimeout = 5 * time.Second
 
 // Ask checks whether the cluster is still running, by querying every broker address in this directory's metadata.
 // That includes this broker's own address, because the directory may be a copy. `secrets` are the candidates for
@@ -72,7 +65,7 @@ func (d *Directory) askWithAny(ctx context.Context, address string, secrets []au
 
 func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secret) survivor.Answer {
 	id := d.Identity()
-	self := auth.Identity{Broker: askerID, Cluster: id.ClusterID, Founding: id.Founding}
+	self := auth.Identity{Broker: peer.CommandID, Cluster: id.ClusterID, Founding: id.Founding}
 	peers := peer.New(peer.Options{Env: d.o.Env, Log: d.o.Log, Secret: func() auth.Secret { return secret },
 		Self: func() auth.Identity { return self }})
 	defer peers.Close()

@@ -9,9 +9,10 @@ import (
 
 // FoundingProbeRequest is the request of key 30002 (FoundingProbe), versions 0 to 0.
 type FoundingProbeRequest struct {
-	State        FoundingState
-	Padding      []byte // tag 0
-	WantsPadding bool   // tag 1
+	State           FoundingState
+	Padding         []byte // tag 0
+	WantsPadding    bool   // tag 1
+	RequestsCluster bool   // tag 2
 }
 
 // NewFoundingProbeRequest returns the defaults.
@@ -63,6 +64,9 @@ func (v *FoundingProbeRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 1:
 			v.WantsPadding = r.Bool()
 			r.CloseTag(rest)
+		case 2:
+			v.RequestsCluster = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -83,6 +87,10 @@ func (v *FoundingProbeRequest) append(dst []byte, version int16, flex bool) []by
 	if hasWantsPadding {
 		n++
 	}
+	hasRequestsCluster := v.RequestsCluster
+	if hasRequestsCluster {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasPadding {
 		dst = append(dst, 0)
@@ -96,6 +104,12 @@ func (v *FoundingProbeRequest) append(dst []byte, version int16, flex bool) []by
 		dst = bin.AppendBool(dst, v.WantsPadding)
 		dst = bin.CloseTag(dst, mark)
 	}
+	if hasRequestsCluster {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.RequestsCluster)
+		dst = bin.CloseTag(dst, mark)
+	}
 	return dst
 }
 
@@ -105,6 +119,7 @@ type FoundingProbeResponse struct {
 	State        FoundingState
 	Padding      []byte       // tag 0
 	Links        []BrokerLink // tag 1
+	WaitsFor     string       // tag 2
 	ErrorCode    int16
 }
 
@@ -165,6 +180,9 @@ func (v *FoundingProbeResponse) decode(r *bin.Reader, version int16, flex bool) 
 				}
 			}
 			r.CloseTag(rest)
+		case 2:
+			v.WaitsFor = r.String(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -187,6 +205,10 @@ func (v *FoundingProbeResponse) append(dst []byte, version int16, flex bool) []b
 	if hasLinks {
 		n++
 	}
+	hasWaitsFor := v.WaitsFor != ""
+	if hasWaitsFor {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasPadding {
 		dst = append(dst, 0)
@@ -201,6 +223,12 @@ func (v *FoundingProbeResponse) append(dst []byte, version int16, flex bool) []b
 		for i := range v.Links {
 			dst = v.Links[i].append(dst, version, flex)
 		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasWaitsFor {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendString(dst, v.WaitsFor, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

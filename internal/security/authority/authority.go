@@ -17,8 +17,11 @@ import (
 	"fmt"
 	"math/big"
 	"net"
+	"slices"
 	"strings"
 	"time"
+
+	"holdfast/internal/security/certs"
 )
 
 const (
@@ -42,6 +45,8 @@ func (p Pair) Keystore() []byte { return []byte(p.Key + p.Certificate) }
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.PrivateKey
+	// firstToExpire is the CA's own certificate, or that of a CA above it which expires sooner.
+	firstToExpire *x509.Certificate
 }
 
 // Create returns the key and the certificate of a new CA, which lasts ten years.
@@ -52,7 +57,7 @@ func Create(name string, now time.Time) (Pair, error) {
 	}, nil)
 }
 
-// Load returns the CA with the given key and certificate.
+// Load returns the CA with the given key and certificate. The certificates of other CAs may follow its own.
 func Load(p Pair) (*Authority, error) {
 	pair, err := tls.X509KeyPair([]byte(p.Certificate), []byte(p.Key))
 	if err != nil {
@@ -61,7 +66,20 @@ func Load(p Pair) (*Authority, error) {
 	if !pair.Leaf.IsCA {
 		return nil, errors.New("the certificate is not that of a CA")
 	}
-	return &Authority{certificate: pair.Leaf, key: pair.PrivateKey}, nil
+	all, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	if err != nil {
+		return nil, err
+	}
+	return &Authority{certificate: pair.Leaf, key: pair.PrivateKey, firstToExpire: certs.FirstToExpire(pair.Leaf, all)}, nil
+}
+
+// Ending returns the certificate of the CA whose expiry cuts short a certificate that is issued at `now`. It returns nil
+// if such a certificate lasts its full year.
+func (a *Authority) Ending(now time.Time) *x509.Certificate {
+	if a.firstToExpire.NotAfter.Before(now.AddDate(certificateYears, 0, 0)) {
+		return a.firstToExpire
+	}
+	return nil
 }
 
 // IssueBroker returns a new key, and a certificate for the given host names and IP addresses. A client cannot log in

@@ -124,12 +124,15 @@ func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter
 func withoutRenewed(authorities []*x509.Certificate) (kept []*x509.Certificate) {
 	sorted := slices.SortedStableFunc(slices.Values(authorities), byExpiry)
 	for i, c := range sorted {
-		renews := func(later *x509.Certificate) bool {
-			return bytes.Equal(later.RawSubject, c.RawSubject) && bytes.Equal(later.RawSubjectPublicKeyInfo, c.RawSubjectPublicKeyInfo)
-		}
+		renews := func(later *x509.Certificate) bool { return isSameCA(later, c) }
 		if !slices.ContainsFunc(sorted[i+1:], renews) {
 			kept = append(kept, c)
 		}
 	}
 	return kept
+}
+
+// isSameCA reports whether two certificates have the same subject and public key.
+func isSameCA(a, b *x509.Certificate) bool {
+	return bytes.Equal(a.RawSubject, b.RawSubject) && bytes.Equal(a.RawSubjectPublicKeyInfo, b.RawSubjectPublicKeyInfo)
 }

@@ -90,6 +90,21 @@ func withIssuers(chain []*x509.Certificate, c *x509.Certificate, all []*x509.Cer
 	return chain
 }
 
+// WithoutRoot returns a certificate in `all` whose chain ends in no self-signed root there, or nil if there is none. Of such
+// a chain, it returns the last certificate, whose issuer is missing. A cross-signed copy of a root counts as that root.
+func WithoutRoot(all []*x509.Certificate) *x509.Certificate {
+	isRoot := func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(all, func(root *x509.Certificate) bool { return isSameCA(root, c) && hasSigned(root, root) })
+	}
+	for _, c := range all {
+		chain := withIssuers(nil, c, all)
+		if !slices.ContainsFunc(chain, isRoot) {
+			return chain[len(chain)-1]
+		}
+	}
+	return nil
+}
+
 // hasSigned reports whether `issuer` signed the certificate c. Names are compared as in RFC 5280, ignoring string
 // type, case and extra spaces. Checking the issuer's right to sign and the strength of the algorithm is left to the
 // client.

@@ -19,6 +19,7 @@ import (
 const (
 	installGuide = "install.md#start-a-new-cluster"
 	renewalGuide = "security.md#renew-a-certificate"
+	newCAGuide   = "security.md#replace-the-ca"
 	listTopics   = "java -XX:TieredStopAtLevel=1 org.apache.kafka.tools.TopicCommand --list --bootstrap-server a.example:9093"
 	// strictTLS prefers Python 3.13. An older one is told to make the same checks.
 	strictTLS = "$(command -v python3.13 || echo $PYTHON) $TESTDATA/strict_tls.py"
@@ -118,6 +119,23 @@ func (o *operator) renewAll() {
 	for host := range o.brokers {
 		o.awaitCertificate(host, "9093", "9644", "8081")
 	}
+}
+
+// The CA's key is lost. Clients that trust both CAs connect before and after the renewal.
+func TestSecurity_ReplaceTheCA(t *testing.T) {
+	withOperator(t, func(o *operator) {
+		o.follow(installGuide)
+		o.run("rm holdfast-cluster/ca.key")
+		o.follow(newCAGuide)
+		const list = "cp holdfast-cluster/ca.pem holdfast-cluster/admin; cd holdfast-cluster/admin; kcat -F root.kcat.conf -L"
+		o.want("("+list+")", "orders")
+		o.follow(renewalGuide)
+		o.run("cp new-ca/ca.pem holdfast-cluster")
+		for host := range o.brokers {
+			o.awaitCertificate(host, "9093", "9644", "8081")
+		}
+		o.want("("+list+")", "orders")
+	})
 }
 
 // configure appends the first settings of a guide's section to those of a host.

@@ -39,6 +39,8 @@ type State struct {
 	Founding kafka.Founding
 	// Level is the newest metadata feature level that the program knows; 0: it does not say.
 	Level uint16
+	// WaitsIfAlone is true while the broker may propose a cluster only together with others. Other brokers are not told of it.
+	WaitsIfAlone bool
 }
 
 // IsMember reports whether the directory belongs to the cluster of ClusterID.
@@ -214,6 +216,11 @@ func decideTogether(self State, present []State) Decision {
 		voters := votersOf(present)
 		if len(voters) == 0 {
 			return wait("none of the brokers in bootstrap may be a controller: start one with process.roles=broker,controller or process.roles=controller")
+		}
+		if self.WaitsIfAlone && !slices.ContainsFunc(present, func(s State) bool { return s.Directory != self.Directory }) {
+			return wait("the data directory is empty, and bootstrap leads to no other broker. To rejoin an existing cluster, " +
+				"add its other brokers to bootstrap and restart this one. Only to create a new, empty cluster, " +
+				"run `holdfast cluster create-admin` on this host")
 		}
 		return Decision{Action: Propose, Voters: voters, Brokers: brokersOf(present), Level: levelOf(present)}
 	}

@@ -75,6 +75,33 @@ func TestDecide_SaysWhy(t *testing.T) {
 	}
 }
 
+func TestDecide_WaitsIfAlone(t *testing.T) {
+	mine := with(state(1), func(s *founding.State) { s.WaitsIfAlone = true })
+	founded := with(state(2), func(s *founding.State) { s.Phase, s.ClusterID = founding.Founded, kafka.ClusterID{15: 9} })
+	proposed := with(mine, func(s *founding.State) {
+		s.Phase = founding.Proposed
+		s.Proposal = founding.Proposal{ClusterID: kafka.ClusterID{15: 7}, Proposer: 1,
+			Voters: []founding.Voter{{Broker: 1, Directory: directory(1)}}}
+	})
+	absent := founding.Answer{Address: "b:9092", Silent: "connection refused", Absent: true}
+	for name, x := range map[string]struct {
+		answers []founding.Answer // The first is the broker's own.
+		want    founding.Action
+	}{
+		"alone":                        {answers(mine), founding.Wait},
+		"alone under two names":        {answers(mine, mine), founding.Wait},
+		"the other broker is absent":   {append(answers(mine), absent), founding.Wait},
+		"alone, without the setting":   {answers(state(1)), founding.Propose},
+		"with another empty broker":    {answers(mine, state(2)), founding.Propose},
+		"with a member of a cluster":   {answers(mine, founded), founding.Join},
+		"restarted after its proposal": {answers(proposed), founding.Found},
+	} {
+		if d := founding.Decide(x.answers[0].State, x.answers); d.Action != x.want {
+			t.Errorf("%s: action = %s (%q), want %s", name, d.Action, d.Reason, x.want)
+		}
+	}
+}
+
 // TestDecide_Voters: the lowest ids vote, as many as make an odd number up to five.
 func TestDecide_Voters(t *testing.T) {
 	for n, want := range map[int]int{1: 1, 2: 1, 3: 3, 4: 3, 5: 5, 6: 5, 9: 5} {
