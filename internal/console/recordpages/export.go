@@ -91,7 +91,7 @@ func (p *pages) export(r *console.Request) error {
 		return r.Download(topic.Topic+".jsonl", x.out.Bytes())
 	}
 	if !x.IsComplete() {
-		x.trailer.Continue = r.PublicPath(x.Search.URL("/download", "cursor", x.Left.String()))
+		x.trailer.Continue = r.PublicPath(x.Search.continuationURL("/download", "cursor", x.Left.String()))
 	}
 	if err := recordjson.NewEncoder(&x.out).Encode(x.trailer); err != nil {
 		return err

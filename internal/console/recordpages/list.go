@@ -70,7 +70,7 @@ func (g *progress) GoesOn() bool { return !g.IsComplete() && !g.IsFull() && !g.S
 
 // Next returns the URL of the page that continues the search.
 func (g *progress) Next() string {
-	return g.Search.URL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
+	return g.Search.continuationURL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
 }
 
 // Stream returns the URL of the event stream that adds further results to this page.
@@ -79,7 +79,7 @@ func (g *progress) Stream() string {
 	if g.IsLater {
 		later = "1"
 	}
-	return g.Search.URL("/scan", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "shown", fmt.Sprint(g.Shown),
+	return g.Search.continuationURL("/scan", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "shown", fmt.Sprint(g.Shown),
 		"deleted", fmt.Sprint(g.Deleted), "later", later, "unsearched", g.unsearched.String())
 }
 

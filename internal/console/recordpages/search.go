@@ -72,6 +72,7 @@ func parseSearch(topic string, count int32, query url.Values, now time.Time) (s 
 	if s.start.Time, err = parseTime(s.Get("time"), now); err != nil {
 		return s, err
 	}
+	s.filter.Since = s.start.Time
 	if s.filter.Before, err = parseTime(s.Get("until"), now); err != nil {
 		return s, err
 	}
@@ -150,7 +151,7 @@ func (s search) Folded() (list []string) {
 	return list
 }
 
-// IsFiltered reports whether the search has a filter that can exclude records.
+// IsFiltered reports whether the search has a filter that can exclude most records.
 func (s search) IsFiltered() bool { return s.filter.IsSet() }
 
 // IsBackward reports whether the search lists the newest records first.
@@ -181,6 +182,17 @@ func (s search) URL(path string, pairs ...string) string {
 		}
 	}
 	return strings.TrimSuffix(recordsURL(s.topic)+path+"?"+query.Encode(), "?")
+}
+
+// continuationURL is like URL, for a later part of this search. It replaces relative times with what they meant when the
+// search began, so that all parts have the same limits.
+func (s search) continuationURL(path string, pairs ...string) string {
+	for name, at := range map[string]time.Time{"time": s.filter.Since, "until": s.filter.Before} {
+		if strings.HasPrefix(strings.TrimPrefix(strings.TrimSpace(s.Get(name)), "@"), "-") {
+			pairs = append(pairs, name, at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
+		}
+	}
+	return s.URL(path, pairs...)
 }
 
 // Plain returns the URL of the topic's record list without any search parameters.

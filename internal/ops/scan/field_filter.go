@@ -36,7 +36,8 @@ type FieldFilter struct {
 
 // NewFieldFilter returns a filter for the field at `path`, whose names are separated by dots, as in "customer.city". An
 // array stands for each of its elements, unless the path has an index there, as in "items.0.price". The spellings
-// "$.items[0].price" and ".items[].price", from JSONPath and jq, work too.
+// "$.items[0].price" and ".items[].price", from JSONPath and jq, work too. Above and Below need a number, an ISO 8601
+// date or a text in quotes, because "1,000" would silently be compared as text.
 func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error) {
 	if !slices.Contains([]Comparison{Is, IsNot, Contains, Above, Below, Exists}, c) {
 		return nil, fmt.Errorf("%.40q is not a way to compare a field", c)
@@ -46,8 +47,16 @@ func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error
 	if f.path == "" {
 		return nil, errors.New("name the field to compare, such as customer.city")
 	}
+	isOrder := c == Above || c == Below
+	if isOrder {
+		text = strings.TrimSpace(text)
+	}
 	if f.isString = strings.HasPrefix(text, `"`) && json.Unmarshal([]byte(text), &f.text) == nil; !f.isString {
-		f.text, f.number = text, numberOf(text)
+		f.text, f.number = text, numberOf(strings.TrimSpace(text))
+	}
+	if isOrder && !f.isString && f.number == nil && !datePattern.MatchString(text) {
+		return nil, fmt.Errorf("%.40q is not a number; write it like 1000 or 99.5, a date like 2026-01-31, and a text in double quotes",
+			text)
 	}
 	return f, nil
 }

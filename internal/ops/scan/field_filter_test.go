@@ -13,7 +13,8 @@ func TestFieldFilter_ComparesOneField(t *testing.T) {
 		"customer.city is Köln": true, "city is Köln": false, "customer.city is Köl": false, "customer.city contains öl": true,
 		"id is 9007199254740993": true, "id is 9007199254740992": false, "id above 9007199254740992": true, "id is 7": false,
 		"total is 1.5": true, `total is "1.50"`: false, "code is 7": false, `code is "007"`: true,
-		"price above 9": true, "price below 9": false, "day above 2026-01-04": true, "day above 5": false, "paid above a": false,
+		"price above 9": true, "price below 9": false, "day above 2026-01-04": true, "day above 5": false,
+		`paid above "a"`: false, `customer.city above "K"`: true, "total above  1 ": true, "total is  1.5 ": true, "code is 007 ": false,
 		"paid is true": true, "note is null": true, "note exists ": true, "gone exists ": false, "none exists ": true,
 		"items.sku is y": true, "items.0.sku is y": false, "$.items[1].n is 3": true, ".items[].n above 3": false,
 		"tags is gift": true, "tags is-not gift": false, "tags is-not old": true, "gone is-not x": false,
@@ -25,6 +26,16 @@ func TestFieldFilter_ComparesOneField(t *testing.T) {
 		f, err := NewFieldFilter(words[0], Comparison(words[1]), words[2])
 		if err != nil || f.matches([]byte(order)) != want {
 			t.Errorf("%s: want %t, and the error is %v", condition, want, err)
+		}
+	}
+}
+
+func TestFieldFilter_RefusesToOrderByWhatIsNoNumber(t *testing.T) {
+	for _, text := range []string{"1,000", "$100", "1 000", "9,5", "100 EUR", "10k", "1_000", "ten", "Inf", `"open`, " ", ""} {
+		for _, c := range []Comparison{Above, Below} {
+			if _, err := NewFieldFilter("price", c, text); err == nil || !strings.Contains(err.Error(), "is not a number") {
+				t.Errorf("price %s %q: the error is %v, want that it is not a number", c, text, err)
+			}
 		}
 	}
 }

@@ -28,6 +28,9 @@ type Filter struct {
 	Header Text
 	// Committed excludes the records that a read_committed consumer would not receive.
 	Committed bool
+	// Since, if not zero, excludes records with an earlier timestamp. Start.Time alone does not, because such records can
+	// follow the first one that reaches that time.
+	Since time.Time
 	// Before, if not zero, excludes records with this timestamp or a later one. It does not shorten the scan, because
 	// timestamps need not rise with the offsets.
 	Before time.Time
@@ -137,7 +140,8 @@ func decimalOf(b []byte) string {
 	return ""
 }
 
-// IsSet reports whether the filter has any condition, so that it can exclude records.
+// IsSet reports whether the filter has a condition that can exclude most records. Since does not count, because a scan
+// skips to that time with Start.Time.
 func (f *Filter) IsSet() bool {
 	return f.Key != nil || f.Value != nil || f.Field != nil || f.Header != nil || f.Committed || !f.Before.IsZero()
 }
@@ -157,7 +161,7 @@ const (
 
 // evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not decide the match.
 func (f *Filter) evaluate(d *decodePass, s *rawRecord) match {
-	if !f.Before.IsZero() && int64(s.Timestamp) >= f.Before.UnixMilli() || !f.matchesHeaders(s) {
+	if !f.matchesTime(int64(s.Timestamp)) || !f.matchesHeaders(s) {
 		return no
 	}
 	key := yes
@@ -192,6 +196,10 @@ func matchOf(r decode.Result, takes func(text []byte) bool) match {
 		return no
 	}
 	return maybe
+}
+
+func (f *Filter) matchesTime(ms int64) bool {
+	return (f.Since.IsZero() || ms >= f.Since.UnixMilli()) && (f.Before.IsZero() || ms < f.Before.UnixMilli())
 }
 
 func (f *Filter) matchesKey(key []byte) bool {
