@@ -526,6 +526,17 @@ func TestCompletion_OffersTopicsAndSettings(t *testing.T) {
 	}
 }
 
+func TestConsume_ATimeStandsForAnOffset(t *testing.T) {
+	_, addr := fake(t, "t")
+	for _, second := range []int{1, 3, 2, 5, 4} {
+		line := fmt.Sprintf(`{"value":"%d","timestamp":%d}`+"\n", second, 1769860800000+1000*second)
+		hf(t, line, "produce", "t", "-p", "0", "-f", "jsonl", "-b", addr).want(t, 0)
+	}
+	if r := hf(t, "", "consume", "t", "-o", "@1769860803000:1769860805000", "-f", "%v", "-b", addr).want(t, 0); r.out != "32" {
+		t.Errorf("from second 3 to second 5, consume prints %q, want the offsets between them: 32", r.out)
+	}
+}
+
 func TestConsume_OffsetsAndFormats(t *testing.T) {
 	_, addr := fake(t, "t")
 	b := func(args ...string) []string { return append(args, "-b", addr) }

@@ -49,6 +49,9 @@ const consumeLong = `Records are printed until Ctrl-C, -n or the end of -o.
   @TIME  @T1:T2   from a time on; between two times. TIME is RFC 3339, a date,
                   milliseconds since 1970, or a duration before now: @-7d:-1h
 
+As in Kafka, a time stands for the offset of the first record at or after it, and is no filter. If
+timestamps are out of order, older records can follow T1, and records of the period can follow T2.
+
 Without -f, each record is printed as JSON over several lines; with -f jsonl, on one
 line. A key or value that is not UTF-8 appears as key_base64 or value_base64. -f
 takes rpk's format verbs: %v value, %k key, %t topic, %p partition, %o offset,
