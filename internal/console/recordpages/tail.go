@@ -3,6 +3,7 @@ package recordpages
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +14,13 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
+const (
+	// tailListTimeout limits the wait for end offsets in one poll, so that a hung leader does not hold up other partitions.
+	tailListTimeout = 2 * time.Second
+	// tailPagesMax limits the records of one poll to the 300 rows that the page keeps.
+	tailPagesMax = 6
+)
+
 // tailState is the progress of a live tail of a topic.
 type tailState struct {
 	Search   search
@@ -21,6 +29,16 @@ type tailState struct {
 	Shown    int64
 	Problems []scan.PartitionError
 	unsearched
+	polled time.Time // polled is when the previous poll of this stream asked for the end offsets.
+}
+
+// pagesDue returns how many pages of records a poll may show: one for each second since the previous poll, which a hung
+// broker may have prolonged.
+func (t *tailState) pagesDue(now time.Time) int {
+	if t.polled.IsZero() {
+		return 1
+	}
+	return min(max(int(now.Sub(t.polled)/time.Second), 1), tailPagesMax)
 }
 
 // Stream returns the URL of the event stream that delivers new records to the page.
@@ -31,10 +49,18 @@ func (t *tailState) Stream() string {
 // Next returns the URL of the page that resumes the tail at its current position.
 func (t *tailState) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
 
-// skippedRecords is a placeholder row for records that arrived faster than the live tail can show them.
+// skippedRecords is a placeholder row for offsets that the live tail does not show.
 type skippedRecords struct {
-	Offsets int64
-	URL     string
+	scan.Cursor
+	URL string
+}
+
+// noteSkipped adds a row with the given template that links to the offsets, if there are any.
+func (t *tailState) noteSkipped(out *console.Stream, template string, offsets scan.Cursor) error {
+	if len(offsets) == 0 {
+		return nil
+	}
+	return out.Prepend("rows", template, skippedRecords{offsets, t.Search.URL("", "cursor", offsets.String())})
 }
 
 // beginTail starts a live tail at the cursor in the URL, or at the ends of the partitions if the URL has no cursor.
@@ -45,7 +71,7 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, err
 	for _, name := range []string{"order", "offset", "time", "until"} {
 		s.input.Del(name)
 	}
-	s.filter.Before, s.backward = time.Time{}, true
+	s.filter.Since, s.filter.Before, s.backward = time.Time{}, time.Time{}, true
 	seen, err := scan.ParseCursor(r.FormValue("cursor"))
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
@@ -88,7 +114,7 @@ func (p *pages) tail(r *console.Request) error {
 	return nil
 }
 
-// pollTail sends the records appended since the previous poll. If there are more than one page holds, only the
+// pollTail sends the records appended since the previous poll. If there are more than pagesDue allows, only the
 // newest are sent.
 func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) error {
 	ctx, cancel := context.WithTimeout(r.Context(), roundTimeout)
@@ -102,26 +128,30 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 	if err != nil {
 		return err
 	}
-	poll := scan.Follow(ctx, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
-	wasCalm := len(t.Problems) == 0
-	t.Seen, t.Problems = poll.Seen, poll.Errors
-	if len(poll.New) == 0 && wasCalm && len(t.Problems) == 0 {
+	now := r.Conn.Clock.Now()
+	pages := t.pagesDue(now)
+	t.polled = now
+	listing, stop := context.WithTimeout(ctx, tailListTimeout)
+	defer stop()
+	poll := scan.Follow(listing, topic, scan.Ends{Partitions: partitions, Stable: t.Search.filter.Committed}, t.Seen)
+	if slices.Equal(poll.Seen, t.Seen) && len(t.Problems)+len(poll.Errors) == 0 {
 		return nil
 	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: poll.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
-		Decoders: p.decoders(r, t.Search.keys), Limit: pageRecords, Time: p.timing.First})
+		Decoders: p.decoders(r, t.Search.keys), Limit: pages * pageRecords, Time: time.Duration(pages) * p.timing.First})
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}
+	poll.Postpone(&page)
 	t.update(page)
 	t.Written += poll.New.Offsets()
 	t.Shown += int64(len(page.Entries))
-	t.Problems = append(t.Problems, page.Errors...)
-	if len(page.Left) > 0 {
-		rest := skippedRecords{Offsets: page.Left.Offsets(), URL: t.Search.URL("", "cursor", page.Left.String())}
-		if err := out.Prepend("rows", "skipped", rest); err != nil {
-			return err
-		}
+	t.Seen, t.Problems = poll.Seen, slices.Concat(poll.Errors, page.Errors)
+	if err := t.noteSkipped(out, "unwatched", poll.Unwatched); err != nil {
+		return err
+	}
+	if err := t.noteSkipped(out, "skipped", page.Left); err != nil {
+		return err
 	}
 	if err := out.Prepend("rows", "rows", rowsOf(t.Search, page.Entries)); err != nil {
 		return err

@@ -9,6 +9,7 @@
 //	data-filter      on a form: refresh the live elements as the user types
 //	data-stream      the URL of server-sent events that fill elements; data-stop ends the stream, data-keep limits an element's size
 //	data-resume      within a stream: the URL that resumes from this point, which lets the stream pause while its tab is hidden
+//	data-continue    on a link within a stream: the page that goes on from this point, whose URL this page takes if the stream fails
 //	data-plot        the id of a live element whose data-points to draw as a chart; data-shade shades its gaps
 //	data-copy        on a button: copy this text; data-copy-link copies the full URL of this path
 //	data-copy-from   on a button: copy the text that this URL returns

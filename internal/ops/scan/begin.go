@@ -3,6 +3,7 @@ package scan
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/ops/leaders"
@@ -48,6 +49,9 @@ type Tail struct {
 	New    Cursor // New holds the offsets appended since the previous poll.
 	Seen   Cursor // Seen is the input for the next poll: an empty span at the end of each partition.
 	Errors []PartitionError
+	// Unwatched holds all offsets of the partitions whose leader has answered for the first time after the first poll. It
+	// is unknown which of them were appended since the first poll.
+	Unwatched Cursor
 }
 
 // Ends selects the partitions that Follow polls, and which end offset it uses.
@@ -80,9 +84,26 @@ func Follow(ctx context.Context, l Leaders, e Ends, seen Cursor) (t Tail) {
 			continue
 		}
 		t.Seen = append(t.Seen, Span{p, end.Offset, end.Offset})
-		if from != unknown && from < end.Offset {
+		switch {
+		case from != unknown && from < end.Offset:
 			t.New = append(t.New, Span{p, from, end.Offset})
+		case from == unknown && len(seen) > 0 && end.Offset > 0:
+			t.Unwatched = append(t.Unwatched, Span{p, 0, end.Offset})
 		}
 	}
 	return t
+}
+
+// Postpone takes the result of a round over t.New. If a partition has failed before any of its new offsets was read, it
+// is removed from t.New and page.Left, and the next poll returns these offsets again.
+func (t *Tail) Postpone(page *Page) {
+	for _, failed := range page.Errors {
+		isFailed := func(s Span) bool { return s.Partition == failed.Partition }
+		i := slices.IndexFunc(t.New, isFailed)
+		if i < 0 || !slices.Contains(page.Left, t.New[i]) {
+			continue
+		}
+		t.Seen[slices.IndexFunc(t.Seen, isFailed)] = Span{failed.Partition, t.New[i].From, t.New[i].From}
+		t.New, page.Left = slices.DeleteFunc(t.New, isFailed), slices.DeleteFunc(page.Left, isFailed)
+	}
 }

@@ -4,6 +4,9 @@ package browser_test
 
 import (
 	"fmt"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -148,6 +151,28 @@ func TestRecords_ATailRestsInAHiddenTab(t *testing.T) {
 	p.Await("#rows", "meanwhile")
 	if rows := p.Count("#rows details"); rows != 2 {
 		t.Errorf("two records make %d rows: %s", rows, p.Text("#rows"))
+	}
+}
+
+func TestRecords_ATailThatBreaksSkipsNothingAfterAReload(t *testing.T) {
+	c := recordsCluster(t, recordpages.Pages())
+	target, err := url.Parse(c.URL(0))
+	c.Must(err)
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) }})
+	t.Cleanup(func() {
+		proxy.CloseClientConnections() // An open event stream would block Close.
+		proxy.Close()
+	})
+	p := browser.Open(t, proxy.URL+"/topics/orders/records?live=1")
+	putOrders(t, c.Client, &kgo.Record{Key: []byte("before")})
+	p.Await("#progress", "1 shown")
+	proxy.CloseClientConnections()
+	p.Await(".rec-list .notice", "Click Continue")
+	putOrders(t, c.Client, &kgo.Record{Key: []byte("meanwhile")})
+	p.Go(p.URL())
+	p.Await("#rows", "meanwhile")
+	if rows := p.Count("#rows details"); rows != 1 {
+		t.Errorf("after the reload the tail has %d rows, want 1: %s", rows, p.Text("#rows"))
 	}
 }
 

@@ -182,10 +182,13 @@
       if (box.dataset.state !== "running") return;
       box.dataset.state = state;
       if (state !== "failed") return;
+      const next = one("[data-continue]", box);
+      if (next) history.replaceState(null, "", next.href); // a reload, or a new login, must not skip what has come since
       if (html) return box.insertAdjacentHTML("afterbegin", html);
       const notice = document.createElement("div");
       notice.className = "notice warn";
-      say(notice, "Stale: the connection to this broker has ended", "What is shown may not be all. Load the page again to go on.");
+      const advice = next ? "Click Continue to go on from here." : "Load the page again to go on.";
+      say(notice, "Stale: the connection to this broker has ended", `What is shown may not be all. ${advice}`);
       box.prepend(notice);
     };
     box.dataset.state = "running";
