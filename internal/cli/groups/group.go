@@ -221,7 +221,7 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
 		display.Clean(g.Group), g.State, display.Clean(display.Dash(g.Assignor)), g.Coordinator, len(g.Members))
 	if ageMs, ok := g.OutsideCommit(); ok && g.Lag > 0 {
-		fmt.Fprintf(out, "Last progress:   %s ago, by a client that is no member, as with assign()\n", units.Millis(ageMs))
+		fmt.Fprintf(out, "Last progress:   %s ago, by a client that is no member, as with assign() or a reset\n", units.Millis(ageMs))
 	}
 	fmt.Fprintf(out, "Lag:             %s\n", lagText(g))
 	fmt.Fprintf(out, "Protocol:        %s\n", protocolText(g))

@@ -123,13 +123,15 @@ func noMembers(d fixture) {
 	d.shows(path, "beyond the end of 1 partition")
 }
 
-// The records have just arrived, so their timestamps say nothing about the member.
+// The coordinator has no sample from before the records arrived, as after a failover. Their old timestamps neither prove
+// nor rule out that the member is behind.
 func oldEventTimes(d fixture) {
 	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "consumer": {kgo.ServerSideBalancer()}} {
 		d.topic(protocol)
 		d.commit(protocol, protocol, 2)
 		d.client(append(opts, kgo.ClientID("snail"), kgo.ConsumerGroup(protocol), kgo.ConsumeTopics(protocol), kgo.DisableAutoCommit())...)
-		d.shows("/group?name="+protocol, "Members 1 Stable", "Protocol "+protocol, "Nothing shows that the group is behind")
+		d.shows("/group?name="+protocol, "Members 1 Stable", "Protocol "+protocol, "The group may be behind")
+		d.shows("/groups?show=lagging&q="+protocol, "Stable 1 "+protocol+" 8 ")
 		d.shows("/groups?q="+protocol, "Stable 1 "+protocol+" 8 ")
 	}
 }
@@ -147,6 +149,7 @@ func TestLagging_OmitsAGroupThatKeepsUp(t *testing.T) {
 		text := d.b.Get("/groups?show=lagging").Text()
 		return strings.Contains(text, "All 2 Lagging 1") && strings.Contains(text, "stopped Empty")
 	})
+	d.shows("/group?name=running", "Nothing shows that the group is behind", "last advanced by a reset, or by a consumer")
 }
 
 func openTransaction(d fixture) {

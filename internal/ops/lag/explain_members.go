@@ -110,7 +110,7 @@ func (x *Explanation) explainWait(w clienthistory.Wait) {
 }
 
 func (x *Explanation) explainMemberLag(g *Group, c Cause) {
-	who := "A consumer that is no member"
+	who := "The group"
 	if c.Member != nil {
 		who = c.Member.label()
 	}
@@ -134,6 +134,10 @@ func (x *Explanation) explainMemberLag(g *Group, c Cause) {
 		}
 		x.Summary = fmt.Sprintf("%s is %s behind, and the oldest has waited for at least %s", who, units.Plural(c.Records, "record"),
 			units.Millis(waitedMs))
+		if c.Member == nil {
+			x.observe("No member owns these partitions. Their offsets were last advanced by a reset, or by a consumer that uses assign().")
+			x.Remedy = "After a reset, start the consumers. If one is running and the lag does not fall, it is slower than the producers."
+		}
 		if c.Member != nil && len(g.Members) > 1 && !g.has(func(p PartitionLag) bool {
 			return p.Member != c.Member.Member && !p.IsIdle() && (p.BehindMs == Unknown || p.BehindMs >= NormalDelay.Milliseconds())
 		}) {

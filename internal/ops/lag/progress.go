@@ -40,12 +40,30 @@ func (p PartitionLag) isMoving() bool {
 }
 
 // hasOutsideReader reports whether a consumer that is no member reads the partition, as one that uses assign() does.
-// An offset that last moved before a member went was probably that member's.
+// If a group has recently lost its last member, its offsets were probably moved by that member, or by a reset since.
 func (g *Group) hasOutsideReader(p PartitionLag) bool {
-	sinceMove := time.Duration(p.UnchangedMs)*time.Millisecond + time.Second
-	return p.isMoving() && (len(g.Members) > 0 || !slices.ContainsFunc(g.eventsWithin(sinceMove, clienthistory.RebalanceKinds...),
-		clienthistory.Event.IsDeparture))
+	recently := time.Duration(p.UnchangedMs)*time.Millisecond + longestCommitInterval
+	return p.isMoving() && (len(g.Members) > 0 || g.departuresWithin(recently) == 0)
 }
+
+// isArrivalUnknown reports whether the next record may be older than all of the coordinator's samples, as after a change
+// of coordinator. Only its timestamp then says for how long it has waited.
+func (p PartitionLag) isArrivalUnknown() bool {
+	next := max(p.Committed, p.nextRecord, p.progress.Offset)
+	return p.Lag > 0 && !slices.ContainsFunc(p.progress.Ends, func(e clienthistory.EarlierEnd) bool { return e.End <= next })
+}
+
+// HasUnknownArrivals reports whether only FindAges can tell that the group may be behind in some partition.
+func (g *Group) HasUnknownArrivals() bool { return g.has(PartitionLag.isArrivalUnknown) }
+
+// mayBeBehind reports whether the consumer was behind at its last commit according to the next record's timestamp, and
+// no sample of the coordinator contradicts that.
+func (p PartitionLag) mayBeBehind() bool {
+	return p.isArrivalUnknown() && p.BehindMs-p.UnchangedMs >= stallAge.Milliseconds()
+}
+
+// MayBeBehind reports whether timestamps suggest a delay that the coordinator has not ruled out. It needs FindAges.
+func (g *Group) MayBeBehind() bool { return g.has(PartitionLag.mayBeBehind) }
 
 // OutsideCommit reports whether a group without members has offsets that move, and how long ago the last one did.
 func (g *Group) OutsideCommit() (ageMs int64, ok bool) {
@@ -58,7 +76,7 @@ func (g *Group) OutsideCommit() (ageMs int64, ok bool) {
 }
 
 // KeepsUp reports whether every partition with a lag has a consumer, and no record there is known to have waited for
-// longer than the consumer's commit interval explains. It needs FindHistory, but not FindAges.
+// longer than the consumer's commit interval explains. It needs FindHistory. After FindAges, it also considers MayBeBehind.
 func (g *Group) KeepsUp() bool {
 	return !slices.ContainsFunc(g.Offsets, func(p PartitionLag) bool { return p.Lag > 0 && !g.keepsUpIn(p) })
 }
@@ -67,7 +85,7 @@ func (g *Group) keepsUpIn(p PartitionLag) bool {
 	if g.IsShare() {
 		return len(g.Members) > 0 && p.Stuck == nil && p.BehindMs != Unknown && p.BehindMs < NormalDelay.Milliseconds()
 	}
-	if g.History == nil || p.Expired() > 0 || p.Member == "" && !g.hasOutsideReader(p) {
+	if g.History == nil || p.Expired() > 0 || p.mayBeBehind() || p.Member == "" && !g.hasOutsideReader(p) {
 		return false
 	}
 	allowedMs := stallAge.Milliseconds()

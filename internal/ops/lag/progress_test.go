@@ -1,6 +1,7 @@
 package lag
 
 import (
+	"strings"
 	"testing"
 
 	"holdfast/internal/coordinator/clienthistory"
@@ -29,6 +30,50 @@ func TestKeepsUp(t *testing.T) {
 		}
 		if g.History = nil; g.KeepsUp() {
 			t.Errorf("%s: it keeps up, although its history is unknown", name)
+		}
+	}
+}
+
+func TestMayBeBehind_UntilASampleShowsWhenTheRecordArrived(t *testing.T) {
+	type ends = []clienthistory.EarlierEnd
+	for name, c := range map[string]struct {
+		timestampAgeMs, unchangedMs int64
+		ends                        ends
+		want                        bool
+	}{
+		"a new coordinator":          {300_000, 2000, nil, true},
+		"its first sample":           {300_000, 2000, ends{{AgeMs: 5000, End: 100}}, true},
+		"a young record":             {4000, 2000, nil, false},
+		"between two rare commits":   {170_000, 170_000, nil, false},
+		"an event time, and samples": {300_000, 2000, ends{{AgeMs: 65_000, End: 90}, {AgeMs: 5000, End: 100}}, false},
+	} {
+		p := at(0, 90, moving)
+		p.BehindMs, p.UnchangedMs, p.progress.Ends = c.timestampAgeMs, c.unchangedMs, c.ends
+		p.progress.Offset = p.Committed
+		p.applyArrival()
+		g := stableGroup(p)
+		if cause, _ := explained(g); cause != "" || g.MayBeBehind() != c.want || g.KeepsUp() == c.want {
+			t.Errorf("%s: cause %q, may be behind %t, keeps up %t; want none, %t, %t", name, cause, g.MayBeBehind(), g.KeepsUp(),
+				c.want, !c.want)
+		}
+	}
+}
+
+func TestCauses_AResetIsNoSlowConsumer(t *testing.T) {
+	for name, c := range map[string]struct {
+		events      []clienthistory.Event
+		cause, text string
+	}{
+		"the member left before it": {[]clienthistory.Event{{Kind: clienthistory.Left}}, "no members", "The group has no members"},
+		"no member is remembered":   {nil, "consumer behind", "advanced by a reset, or by a consumer that uses assign()"},
+	} {
+		p := at(0, 90, unowned)
+		p.UnchangedMs, p.progress.IntervalMs = 5000, 20_000
+		g := stableGroup(p, c.events...)
+		g.Members, g.State = nil, "Empty"
+		g.History.Now += 120_000
+		if cause, text := explained(g); cause != c.cause || !strings.Contains(text, c.text) {
+			t.Errorf("%s: %q: %s; want %q with %q", name, cause, text, c.cause, c.text)
 		}
 	}
 }
