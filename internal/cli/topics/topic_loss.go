@@ -26,6 +26,9 @@ func ExpiryText(topic string, e plan.Expiry) string {
 	if e.Most > e.Records {
 		details = append(details, fmt.Sprintf("up to %d if the oldest are the smallest", e.Most))
 	}
+	if e.BackfillStays > 0 {
+		details = append(details, "backfilled ones expire only "+units.Duration(e.BackfillStays)+" after they were written")
+	}
 	details = append(details, unreadTexts(e.Unread)...)
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, ", ") + ")"

@@ -3,6 +3,7 @@ package topics
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -18,6 +19,13 @@ func TestExpiryText_SaysHowFarAnEstimateBySizeCanBeOff(t *testing.T) {
 		"4 or up to 9 unread by group far, up to 3 unread by group near)"
 	if got != want {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestExpiryText_SaysThatBackfilledRecordsStay(t *testing.T) {
+	const want = "at most 5 existing records of t (backfilled ones expire only 1d after they were written)"
+	if got := ExpiryText("t", plan.Expiry{Records: 5, Most: 5, AtMost: true, BackfillStays: 24 * time.Hour}); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

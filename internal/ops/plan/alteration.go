@@ -75,9 +75,26 @@ type Expiry struct {
 	Most int64
 	// AtMost is true if Records is an upper bound. A count by age is one, because only whole segments are deleted, and
 	// backfilled segments age from their last write. A count by size is an estimate.
-	AtMost  bool
-	Unread  []Unread // Unread lists the groups that have not read all of these records, with the largest count first.
-	Unknown error
+	AtMost bool
+	// BackfillStays is retention.ms if the count by age includes timestamps that are old enough for a backfill, and
+	// otherwise 0. No broker reports when a record was written, so it is unknown whether these records are due.
+	BackfillStays time.Duration
+	Unread        []Unread // Unread lists the groups that have not read all of these records, with the largest count first.
+	Unknown       error
+}
+
+// backfillAge is by how much a segment's timestamps must precede its first write for the segment to age from its last write.
+const backfillAge = 24 * time.Hour
+
+// beginsBefore reports whether the first record of a partition in `of` is known to have a timestamp before `ms`.
+func beginsBefore(ctx context.Context, adm *kadm.Client, topic string, ms int64, of map[int32]span) bool {
+	later, _ := offsetsAfter(ctx, adm, topic, ms, of) // Partitions that fail are left out.
+	for p, s := range of {
+		if later[p] > s.from {
+			return true
+		}
+	}
+	return false
 }
 
 // Compaction estimates how many existing records the first compaction of a topic will delete.
@@ -237,6 +254,9 @@ func Expire(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Expiry
 	if ms, err := strconv.ParseInt(value(AgeKey), 10, 64); err == nil && ms >= 0 && ms < now.UnixMilli() {
 		young, unknown = offsetsAfter(ctx, adm, c.Topic, now.UnixMilli()-ms, kept)
 		e.Unknown = cmp.Or(e.Unknown, unknown)
+		if unknown == nil && beginsBefore(ctx, adm, c.Topic, now.UnixMilli()-max(ms, backfillAge.Milliseconds()), kept) {
+			e.BackfillStays = time.Duration(ms) * time.Millisecond
+		}
 	}
 	most, err := strconv.ParseInt(value(SizeKey), 10, 64)
 	if err == nil && most >= 0 {
