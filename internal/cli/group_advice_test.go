@@ -42,6 +42,16 @@ func TestGroupSeek_NamesTheMetadataThatItErases(t *testing.T) {
 	}
 }
 
+func TestGroupSeek_WarnsOfATimeInTheFuture(t *testing.T) {
+	t.Parallel()
+	run := groupWithState(t)
+	run("group seek sink --to @2200-01-01").want(t, 0, "warning: 2200-01-01 00:00:00 UTC is in the future")
+	past := run("group seek sink --to @-1h").want(t, 0)
+	if strings.Contains(past.err, "future") {
+		t.Errorf("the plan says %q, want no warning for a time in the past", past.err)
+	}
+}
+
 func TestGroupConfig_WarnsThatAConsumerGroupIgnoresAShareGroupsSetting(t *testing.T) {
 	t.Parallel()
 	run := groupWithState(t)

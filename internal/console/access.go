@@ -67,6 +67,9 @@ func (c *Console) denialReason(r *http.Request, e admin.Entry) string {
 func (c *Console) checkAccess(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if why := c.denialReason(r, c.o.Host.Entry()); why != "" {
+			if r.Method == http.MethodPost && r.URL.Path != "/login" && r.URL.Path != "/logout" {
+				why = "The change was not made. " + why // A session from a link may have ended since the form was shown.
+			}
 			http.Error(w, why, http.StatusForbidden)
 			return
 		}

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	_ "embed" // the templates
+	"encoding/hex"
 	"fmt"
 	"html/template"
 	"io/fs"
@@ -72,6 +73,8 @@ type Console struct {
 	loginLinks  sessions    // loginLinks holds the one-time login links that have not been used yet.
 	oidc        *sso.Client // oidc is nil unless single sign-on is configured.
 	users       userPool
+	submissions submissions
+	notices     notices
 	refreshes   refreshLimiter
 	ctx         context.Context
 	cancel      context.CancelFunc
@@ -160,6 +163,13 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (c *Console) Close() {
 	c.cancel()
 	c.users.close()
+}
+
+// randomID returns an id that nobody can guess.
+func (c *Console) randomID() string {
+	var random [16]byte
+	c.o.Env.Rand.Read(random[:])
+	return hex.EncodeToString(random[:])
 }
 
 // TopicURL returns the URL of a topic's page.

@@ -238,7 +238,7 @@ func TestSecureCluster(t *testing.T) {
 		if got := b.Get("/?title=x"); got.URL.RequestURI() != "/login?next=%2F%3Ftitle%3Dx" {
 			t.Errorf("it has led to %s", got.URL)
 		}
-		expect(t, b.Post("/create", url.Values{"topic": {"planted"}}), 200, "Log in")
+		expect(t, b.Post("/create", url.Values{"topic": {"planted"}}), 403, "the change was not made")
 		expect(t, b.Do("GET", "/", "", "X-Refresh", "1"), 401, "Log in again")
 		expect(t, b.Post("/login", url.Values{"user": {"alice"}, "password": {"wrong"}}), 403, "Unknown user or wrong password")
 		expect(t, b.Get("/metrics"), 401, "HTTP Basic")

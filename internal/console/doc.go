@@ -9,6 +9,7 @@
 // # Invariants
 //
 //   - A GET request changes nothing in the cluster.
+//   - A form acts once. A second submit with the same values gets the first one's response, and runs no handler.
 //   - Data that was read for one user and IP address is not shown to another. Each such pair has a userState with
 //     its own clients and cache. The exception is the traffic history of package overview, which all users who may
 //     describe the cluster share.
@@ -17,8 +18,8 @@
 //
 // # Locks
 //
-// sessions.mu, userPool.mu, refreshLimiter.mu, notices.mu and budget.mu are leaf locks. No code blocks while
-// holding one.
+// sessions.mu, userPool.mu, refreshLimiter.mu, submissions.mu, notices.mu and budget.mu are leaf locks. No code
+// blocks while holding one.
 //
 // # File map
 //
@@ -38,6 +39,7 @@
 //	permissions.go   what the user may do, for pages that ask before they act
 //	offers.go        hiding the links that would lead to a refusal
 //	page.go          rendering a page into the layout of frame.html
+//	submissions.go   the ids of forms, and the responses that a second submit gets
 //	notices.go       one-time messages shown after a form was submitted
 //	refresh.go       how often live pages are refreshed
 //	pager.go         pagination and filtering of long lists

@@ -16,10 +16,11 @@ import (
 type loginPage struct {
 	Cluster           string
 	Next, User, Error string
-	Passwords         bool // Passwords is true if the broker accepts password logins.
-	Links             bool // Links is true if a one-time login link also grants access.
-	SSO               bool // SSO is true if the broker offers single sign-on.
-	InClear           bool // InClear is true if the broker refuses logins on this connection because it is not encrypted.
+	Notice            string // Notice reports the change that has ended the session, if there was one.
+	Passwords         bool   // Passwords is true if the broker accepts password logins.
+	Links             bool   // Links is true if a one-time login link also grants access.
+	SSO               bool   // SSO is true if the broker offers single sign-on.
+	InClear           bool   // InClear is true if the broker refuses logins on this connection because it is not encrypted.
 }
 
 // cookieName returns the name of the session cookie. The name includes the port, because browsers share cookies
@@ -58,15 +59,20 @@ func safeRedirectPath(next string) string {
 }
 
 // askToLogIn redirects a browser to the login form. Background refreshes and event streams get 401 Unauthorized
-// instead.
-func askToLogIn(w http.ResponseWriter, r *http.Request) {
+// instead, and a submitted form gets the login form with the news that its change was not made.
+func (c *Console) askToLogIn(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case isRefresh(r), r.Header.Get("Accept") == eventStream:
 		http.Error(w, "Log in again.", http.StatusUnauthorized)
-	case r.Method == http.MethodGet:
+	case r.Method != http.MethodPost:
 		http.Redirect(w, r, "/login?next="+url.QueryEscape(r.URL.RequestURI()), http.StatusSeeOther)
+	case c.respondAsBefore(w, r):
 	default:
-		http.Redirect(w, r, "/login", http.StatusSeeOther)
+		why := "Your session has ended, so the change was not made."
+		if _, ended := c.sessions.visitor(r.Context(), tokenOf(r)); ended != nil {
+			why += " " + web.Sentence(ended.Error())
+		}
+		c.showLogin(w, r, http.StatusForbidden, r.URL.RequestURI(), why)
 	}
 }
 
@@ -103,7 +109,11 @@ func (c *Console) showLogin(w http.ResponseWriter, r *http.Request, status int, 
 		c.showStart(w, e)
 		return
 	}
-	c.write(w, status, "login", loginPage{Next: safeRedirectPath(next), User: r.PostFormValue("user"), Error: why,
+	notice := ""
+	if r.Method == http.MethodGet {
+		notice = c.takeNotice(w, r)
+	}
+	c.write(w, status, "login", loginPage{Next: safeRedirectPath(next), User: r.PostFormValue("user"), Error: why, Notice: notice,
 		Cluster: e.Cluster, Links: c.needsLink(e), Passwords: e.Passwords, SSO: c.oidc != nil, InClear: c.isInClear(r)})
 }
 

@@ -46,6 +46,12 @@ func TestLink_LetsOneBrowserInUntilRulesAreEnforced(t *testing.T) {
 		time.Sleep(linkTTL)
 		get("an old link", late, "", closed)
 		get("the session", "/", cookie, page)
+		form, got := httptest.NewRequest(http.MethodPost, "http://127.0.0.1:9644/change/create-topic", nil), httptest.NewRecorder()
+		form.Header.Set("Origin", "http://127.0.0.1:9644")
+		c.ServeHTTP(got, form)
+		if want := "The change was not made."; got.Code != closed || !strings.Contains(got.Body.String(), want) {
+			t.Errorf("a form without a session: %d %q, want %d and %q", got.Code, got.Body, closed, want)
+		}
 		host.entry.Enforced = true
 		get("the session under rules", "/", cookie, onwards)
 		if path := link(); path != "/" {

@@ -1,21 +1,20 @@
 package console
 
 import (
-	"encoding/hex"
 	"net/http"
 	"slices"
 	"sync"
 )
 
 const (
-	// noticesMax limits the undelivered notices per user and IP address. Adding another notice drops the oldest.
-	noticesMax = requestsPerUser
+	// noticesMax limits the undelivered notices of a console. Adding another notice drops the oldest.
+	noticesMax = 256
 	// noticeSeconds is the lifetime of the cookie with which a browser retrieves its notice.
 	noticeSeconds = 60
 )
 
-// notices holds one-time messages that form handlers leave for the next page. Visitors behind one proxy can share a
-// userState, so each notice has a random id that only the submitting browser receives. The text stays on the
+// notices holds one-time messages that form handlers leave for the next page, which is the login page if the change
+// has ended the session. Each notice has a random id that only the submitting browser receives. The text stays on the
 // server, so a client cannot forge a message.
 type notices struct {
 	mu      sync.Mutex
@@ -49,27 +48,25 @@ func (n *notices) take(id string) string {
 func noticeCookieName(r *http.Request) string { return cookieName(r) + "_notice" }
 
 // setNoticeCookie sets the cookie that carries a notice's id, or deletes the cookie if `seconds` is negative.
-func (r *Request) setNoticeCookie(id string, seconds int) {
-	cookie := r.console.prefix.cookie(r.Request, noticeCookieName(r.Request), id)
+func (c *Console) setNoticeCookie(w http.ResponseWriter, r *http.Request, id string, seconds int) {
+	cookie := c.prefix.cookie(r, noticeCookieName(r), id)
 	cookie.MaxAge = seconds
-	http.SetCookie(r.w, cookie)
+	http.SetCookie(w, cookie)
 }
 
 // addNotice stores a message to show on the next page that this browser loads.
-func (r *Request) addNotice(text string) {
-	var random [16]byte
-	r.console.o.Env.Rand.Read(random[:])
-	id := hex.EncodeToString(random[:])
-	r.state.notices.add(id, text)
-	r.setNoticeCookie(id, noticeSeconds)
+func (c *Console) addNotice(w http.ResponseWriter, r *http.Request, text string) {
+	id := c.randomID()
+	c.notices.add(id, text)
+	c.setNoticeCookie(w, r, id, noticeSeconds)
 }
 
 // takeNotice removes and returns the notice stored for this browser, or returns "" if there is none.
-func (r *Request) takeNotice() string {
-	cookie, err := r.Cookie(noticeCookieName(r.Request))
+func (c *Console) takeNotice(w http.ResponseWriter, r *http.Request) string {
+	cookie, err := r.Cookie(noticeCookieName(r))
 	if err != nil {
 		return ""
 	}
-	r.setNoticeCookie("", -1)
-	return r.state.notices.take(cookie.Value)
+	c.setNoticeCookie(w, r, "", -1)
+	return c.notices.take(cookie.Value)
 }

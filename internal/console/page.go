@@ -82,15 +82,16 @@ func (r *Request) Render(p Page) error {
 	if err != nil {
 		return err
 	}
-	l := layout{Page: p, Body: body, Late: time.Duration(r.staleAge.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
+	l := layout{Page: p, Late: time.Duration(r.staleAge.Load()), Broker: r.entry.Broker, Version: r.console.o.Version,
 		Cluster: r.entry.Cluster, Here: r.URL.RequestURI(), Quit: r.visitor.session, UserGroups: describeGroups(r.visitor.groups)}
+	l.Body = r.console.withFormIDs(body)
 	l.LogIn = !r.visitor.session && r.console.offersLogin(r.entry)
 	l.Title = cmp.Or(p.Title, p.Topic)
 	if r.User != kafka.Anonymous {
 		l.User, l.DisplayName = strings.TrimPrefix(string(r.User), "User:"), r.visitor.name
 	}
 	if r.state != nil && r.Method == http.MethodGet && !isRefresh(r.Request) {
-		l.Notice = r.takeNotice()
+		l.Notice = r.console.takeNotice(r.w, r.Request)
 	}
 	if r.Method != http.MethodGet { // Refreshing would send a GET to the same URL, which returns a different page.
 		l.Live = 0

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"hash"
 	"html/template"
 	"mime"
 	"net/http"
@@ -28,7 +29,8 @@ import (
 )
 
 // Request is an HTTP request from a user who was admitted to the console. Its context is cancelled after
-// requestTimeout, unless the handler starts a Stream.
+// requestTimeout, unless the handler starts a Stream. A POST request continues if the browser disconnects, as a browser
+// does at the second click of a double click.
 type Request struct {
 	*http.Request
 	// Conn and Admin are Kafka clients that act as the user. Other requests share them, so handlers must not modify
@@ -39,6 +41,7 @@ type Request struct {
 	// Responses on a connection arrive in order, so such requests would otherwise delay the user's other pages.
 	SlowConn *ops.Conn
 	User     kafka.Principal
+	Arrived  time.Time // Arrived is the time at which the console began to serve the request.
 
 	console      *Console
 	w            http.ResponseWriter
@@ -53,6 +56,9 @@ type Request struct {
 	stream      *Stream // stream is nil unless the response is an event stream.
 	// staleAge is the age, in nanoseconds, of an overdue cached value that the page uses, or 0 if there is none.
 	staleAge atomic.Int64
+	// submission and formHash are nil unless this is a POST request. firstSubmission is nil unless it is a second submit.
+	submission, firstSubmission *submission
+	formHash                    hash.Hash
 
 	mu      sync.Mutex
 	clients []*kgo.Client // clients holds the Kafka clients created by NewClient for this request.
@@ -78,18 +84,27 @@ func (c *Console) page(templates *template.Template, handler func(*Request) erro
 		}
 		v := c.identify(q, e)
 		if v.user == "" {
-			askToLogIn(w, q)
+			c.askToLogIn(w, q)
 			return
 		}
-		ctx, cancel := context.WithCancelCause(q.Context())
+		ctx := q.Context()
+		if q.Method == http.MethodPost {
+			ctx = context.WithoutCancel(ctx)
+		}
+		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		defer context.AfterFunc(c.ctx, func() { cancel(errStopping) })()
-		r := &Request{User: v.user, console: c, w: w, templates: templates,
+		r := &Request{User: v.user, Arrived: c.o.Env.Clock.Now(), console: c, w: w, templates: templates,
 			entry: e, visitor: v, cancel: cancel, releaseSlot: func() {}}
 		r.Request = q.WithContext(ops.WithPermissions(ctx, r.Allows))
 		r.timeoutTimer = c.o.Env.Clock.AfterFunc(requestTimeout, func() { cancel(context.DeadlineExceeded) })
 		defer r.timeoutTimer.Stop()
-		r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, handler) }))
+		serve := func() { r.finish(recoverPanic(c.o.Log, func() error { return r.serve(slots, handler) })) }
+		if q.Method == http.MethodPost {
+			r.submit(serve)
+		} else {
+			serve()
+		}
 	})
 }
 
@@ -105,8 +120,13 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 		return err
 	}
 	defer r.console.users.release(r.state)
+	isSecond, err := r.isSecondSubmit()
+	if isSecond {
+		return err
+	}
 	leave, err := slots.acquire(r.Context(), r.console.o.Env.Clock, slotWait)
 	if err != nil {
+		r.AllowRepeat()
 		return err
 	}
 	defer leave()
@@ -118,6 +138,7 @@ func (r *Request) serve(slots semaphore, handler func(*Request) error) (err erro
 	}
 	clients, done, err := r.console.users.useClients(r.state, r.entry.Address, r.entry.LiveBrokers)
 	if err != nil {
+		r.AllowRepeat()
 		return err
 	}
 	defer done()
@@ -151,10 +172,10 @@ func (r *Request) closeClients() {
 	}
 }
 
-// Redirect responds to a form submission with a redirect to `url`. The next page shows `notice` once, and only in
+// Redirect responds to a POST request with a redirect to `url`. The next page shows `notice` once, and only in
 // this browser.
 func (r *Request) Redirect(url, notice string) error {
-	r.addNotice(notice)
+	r.submission.notice = notice
 	r.w.Header().Set("Location", safeRedirectPath(url))
 	r.w.WriteHeader(http.StatusSeeOther)
 	return nil

@@ -35,12 +35,11 @@ type userKey struct {
 	from netip.Addr
 }
 
-// userState holds the Kafka clients, cache and notices that all browser tabs of one user at one IP address share.
+// userState holds the Kafka clients and the cache that all browser tabs of one user at one IP address share.
 type userState struct {
-	dial    ops.Dialer
-	cache   *cache
-	notices notices
-	cancel  context.CancelFunc
+	dial   ops.Dialer
+	cache  *cache
+	cancel context.CancelFunc
 	// The following fields are guarded by userPool.mu.
 	clients  *userClients // clients is nil until the first call of useClients.
 	requests int

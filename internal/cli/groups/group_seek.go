@@ -262,6 +262,9 @@ func (a *app) seekTo(ctx context.Context, adm *kadm.Client, o groupSeek, s plan.
 	if to.Date() != "" {
 		a.Talk("the target is the first record at or after %s", to.Date())
 	}
+	if warning := to.FutureWarning(a.Streams.Clock.Now()); warning != "" {
+		a.Talk("warning: %s", warning)
+	}
 	return s.At(ctx, adm, to, o.topics)
 }
 

@@ -8,12 +8,12 @@ import (
 )
 
 var (
-	confirmation = regexp.MustCompile(`(?s)method="post" action="([^"]*)">\s*(<input type="hidden" name="shown".*?)</form>`)
+	confirmation = regexp.MustCompile(`(?s)method="post" action="([^"]*)">(<input type="hidden" name="form-id".*?)</form>`)
 	hiddenField  = regexp.MustCompile(`<input type="hidden" name="([^"]*)" value="([^"]*)"`)
 )
 
-// Confirm submits the confirmation form of a displayed plan. `typed` holds alternating names and values of the fields
-// that the user fills in.
+// Confirm submits the form that a page posts, such as the confirmation of a plan. `typed` holds alternating names and
+// values of the fields that the user fills in.
 func (b *Browser) Confirm(shown Response, typed ...string) Response {
 	b.c.T.Helper()
 	form := confirmation.FindStringSubmatch(shown.Body)

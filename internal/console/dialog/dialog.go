@@ -36,10 +36,15 @@ func AddTo(set console.PageSet, dialogs map[string]Opener) console.PageSet {
 	for path, open := range dialogs {
 		serve := func(r *console.Request) error {
 			d, err := open(r)
-			if err != nil {
+			var confirmed *Proposal
+			if err == nil {
+				confirmed, err = d.prepare(r)
+			}
+			if confirmed == nil {
+				r.AllowRepeat()
 				return err
 			}
-			return d.serve(r)
+			return confirmed.apply(r)
 		}
 		routes["GET "+path], routes["POST "+path] = serve, serve
 	}
@@ -97,6 +102,7 @@ type view struct {
 	Action       string // Action is the URL that the confirmation is posted to.
 	Edit, Back   string
 	Shown        string            // Shown holds the tokens of the loss kinds that the browser has been shown.
+	Planned      int64             // Planned is the PlanTime in Unix milliseconds.
 	Posted       map[string]string // Posted holds the values of the fields in Dialog.Posted.
 	Command      string
 	Button       string
@@ -152,19 +158,20 @@ func (d Dialog) stepOf(r *console.Request) step {
 	return showPlan
 }
 
-func (d Dialog) serve(r *console.Request) error {
+// prepare returns the proposal if the request confirms it. Otherwise it returns nil, and responds with the form or the plan.
+func (d Dialog) prepare(r *console.Request) (*Proposal, error) {
 	v, at := view{Form: d.Form, Back: d.Back}, d.stepOf(r)
 	if at == showForm {
-		return d.render(r, "-form", http.StatusOK, v)
+		return nil, d.render(r, "-form", http.StatusOK, v)
 	}
 	p, err := d.Propose()
 	switch {
 	case err != nil && (d.Form == nil || console.Explain(err).Status == http.StatusForbidden):
-		return err
+		return nil, err
 	case err != nil:
 		v.Problem = new(console.Explain(err))
 		v.Problem.Title = "There is no plan for this"
-		return d.render(r, "-form", http.StatusUnprocessableEntity, v)
+		return nil, d.render(r, "-form", http.StatusUnprocessableEntity, v)
 	}
 	// Add the command as a token, so that the tokens shown for one change cannot confirm a different change.
 	kinds := append(p.LossKinds, plan.Kind{What: plan.Basis, Of: p.Command.String()})
@@ -173,15 +180,19 @@ func (d Dialog) serve(r *console.Request) error {
 	v = d.planView(r, p)
 	v.Shown = withTokens(shown, grown)
 	if at == showPlan {
-		return d.render(r, "-plan", http.StatusOK, v)
+		return nil, d.render(r, "-plan", http.StatusOK, v)
 	}
-	if v.Refusal = p.checkConfirmation(grown, r.PostFormValue("typed")); v.Refusal != notRefused {
-		return d.render(r, "-plan", http.StatusConflict, v)
+	if v.Refusal = p.checkConfirmation(grown, Field(r.PostForm, "typed")); v.Refusal != notRefused {
+		return nil, d.render(r, "-plan", http.StatusConflict, v)
 	}
 	if err := p.checkPassword(r); err != nil {
 		v.Refusal, v.Problem = badPassword, new(console.Explain(err))
-		return d.render(r, "-plan", http.StatusUnprocessableEntity, v)
+		return nil, d.render(r, "-plan", http.StatusUnprocessableEntity, v)
 	}
+	return &p, nil
+}
+
+func (p Proposal) apply(r *console.Request) error {
 	if err := p.Apply(); err != nil {
 		return err
 	}
@@ -191,7 +202,7 @@ func (d Dialog) serve(r *console.Request) error {
 func (d Dialog) planView(r *console.Request, p Proposal) view {
 	v := view{Form: d.Form, Plan: p.Plan, Back: d.Back, Action: r.URL.RequestURI(), Command: p.Command.String(), Button: p.Button,
 		Loses: p.Destructive, IsBlocked: p.IsBlocked, Retype: p.Retype, AsksPassword: p.CheckPassword != nil, Posted: map[string]string{},
-		Unchecked: p.Unchecked}
+		Unchecked: p.Unchecked, Planned: PlanTime(r).UnixMilli()}
 	if !shell.CanPass(d.Group) { // Hide the command if a shell would truncate the group name and so address a different group.
 		v.Command = ""
 	}
@@ -215,7 +226,7 @@ func (p Proposal) checkConfirmation(grown []plan.Kind, typed string) refusal {
 		return planBlocked
 	case len(grown) > 0:
 		return planGrew
-	case strings.TrimSpace(typed) != p.Retype:
+	case typed != p.Retype:
 		return isMistyped
 	}
 	return notRefused

@@ -56,5 +56,5 @@ func TestEmptyAndGrow(t *testing.T) {
 	d.get(grow+"table&total=2", "The topic is compacted")
 	shown = d.get(grow+"orders&total=3", "group billing may skip the first records", "holdfast topic alter orders -p 3")
 	d.done(shown, "", "/topics/orders/partitions")
-	d.want(d.confirm(shown, ""), http.StatusUnprocessableEntity, "has 3 partitions") // A second click adds nothing.
+	d.want(d.confirmInOtherTab(shown), http.StatusUnprocessableEntity, "has 3 partitions")
 }

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,6 +87,8 @@ type resetPlan struct {
 	Export         string // Export is the CLI command that saves the current offsets to a file.
 	IsShare        bool
 	Date           string // Date is the target date, if the offsets are reset to a timestamp.
+	Future         string // Future is the warning for a date in the future.
+	IsToGroup      bool
 }
 
 func exportCommand(group string) string {
@@ -97,7 +98,7 @@ func exportCommand(group string) string {
 func resetOffsets(r *console.Request) (dialog.Dialog, error) {
 	return groupDialog(r, "Reset offsets of", "move", func(d *dialog.Dialog, s plan.GroupOffsetState) {
 		q := r.URL.Query()
-		field := func(name string) string { return strings.TrimSpace(q.Get(name)) }
+		field := func(name string) string { return dialog.Field(q, name) }
 		f := resetForm{Escaped: url.QueryEscape(s.Group), Topics: s.Topics(), To: field("to"), Time: field("time"), Offset: field("offset"),
 			Shift: field("shift"), Other: q.Get("other"), Topic: field("topic"), Partitions: field("partitions")}
 		d.Form, d.Propose = f, func() (dialog.Proposal, error) { return proposeReset(r, s, f) }
@@ -109,6 +110,8 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (dia
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
+	now := dialog.PlanTime(r)
+	f.Time = position.Absolute(f.Time, now)
 	wanted, line, err := f.target(r, s)
 	if err != nil {
 		return dialog.Proposal{}, err
@@ -128,9 +131,9 @@ func proposeReset(r *console.Request, s plan.GroupOffsetState, f resetForm) (dia
 		return dialog.Proposal{}, failure.Usagef(
 			"there is nothing to reset: no partition with such an offset matches the topic and partitions")
 	}
-	shown := resetPlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
-	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
-		shown.Date = at.Date()
+	shown := resetPlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group), IsToGroup: f.To == "group"}
+	if at, err := position.ParseTarget("@"+f.Time, now); err == nil && f.To == "time" {
+		shown.Date, shown.Future = at.Date(), at.FutureWarning(now)
 	}
 	shown.Steps, shown.Pager = console.Paginate(r, m.Steps)
 	for _, step := range m.Steps {
@@ -158,18 +161,25 @@ func (f resetForm) target(r *console.Request, s plan.GroupOffsetState) (plan.Off
 		}
 		return plan.Shifted(s.Committed, n), line.With("--shift", n), plan.Refresh(ctx, r.Conn.Client, s.Topics()...)
 	case "group":
-		other, err := plan.ProgressOf(ctx, r.Admin, f.Other)
+		name, err := dialog.Name(f.Other, func(name string) (bool, error) {
+			other, err := plan.OffsetStateOf(ctx, r.Admin, name)
+			return other.Exists, err
+		})
+		if err != nil {
+			return nil, line, err
+		}
+		other, err := plan.ProgressOf(ctx, r.Admin, name)
 		wanted := plan.Shifted(other.Committed, 0)
 		if err == nil && len(wanted) == 0 {
-			err = failure.Usagef("group %q has no committed offsets", f.Other)
+			err = failure.Usagef("group %q has no committed offsets", name)
 		}
-		return wanted, line.With("--to-group", f.Other), cmp.Or(err, plan.Refresh(ctx, r.Conn.Client, slices.Collect(maps.Keys(wanted))...))
+		return wanted, line.With("--to-group", name), cmp.Or(err, plan.Refresh(ctx, r.Conn.Client, slices.Collect(maps.Keys(wanted))...))
 	}
 	to, known := map[string]string{"start": "start", "end": "end", "time": "@" + f.Time, "offset": f.Offset}[f.To]
 	if !known {
 		return nil, line, failure.Usagef("choose where to reset the offsets to")
 	}
-	place, err := position.ParseTarget(to, r.Conn.Clock.Now())
+	place, err := position.ParseTarget(to, dialog.PlanTime(r))
 	if err != nil {
 		return nil, line, failure.Usagef("%v", err)
 	}

@@ -100,12 +100,18 @@ func (d fixture) get(path string, texts ...string) consoletest.Response {
 	return d.want(d.b.Get(path), http.StatusOK, texts...)
 }
 
-var confirmation = regexp.MustCompile(`method="post" action="([^"]*)">\s*<input type="hidden" name="shown" value="([^"]*)"`)
+var confirmation = regexp.MustCompile(`<input type="hidden" name="shown"`)
 
 // confirm submits the confirmation form of a displayed plan.
 func (d fixture) confirm(shown consoletest.Response, typed string) consoletest.Response {
 	d.t.Helper()
 	return d.b.Confirm(shown, "typed", typed)
+}
+
+// confirmInOtherTab confirms the same plan from a form of its own, which is not a second submit of `shown`.
+func (d fixture) confirmInOtherTab(shown consoletest.Response) consoletest.Response {
+	d.t.Helper()
+	return d.b.Confirm(shown, "form-id", "other")
 }
 
 // done confirms a plan and checks the redirect to `next`. The page there belongs to another page set, so its
@@ -124,7 +130,7 @@ func TestForms(t *testing.T) {
 	all := start(t, consoletest.Options{})
 	for name, test := range map[string]func(fixture){"create": creation, "retention": retention, "compaction": compaction,
 		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes,
-		"share group": shareGroup, "resend": resending} {
+		"share group": shareGroup, "resend": resending, "reset times": resetTimes, "reset to a group": resetToGroup} {
 		t.Run(name, func(t *testing.T) { test(fixture{all.Cluster, t, all.b}) })
 	}
 }
@@ -150,7 +156,8 @@ func creation(d fixture) {
 	if got := d.setting("new", "durability"); got != "page-cache" {
 		d.t.Errorf("durability is %q", got)
 	}
-	d.want(d.confirm(shown, ""), http.StatusUnprocessableEntity, "TOPIC_ALREADY_EXISTS")
+	d.done(shown, "", "/topics/new") // a second submit gets the first one's result
+	d.want(d.confirmInOtherTab(shown), http.StatusUnprocessableEntity, "TOPIC_ALREADY_EXISTS")
 }
 
 func retention(d fixture) {
@@ -276,10 +283,41 @@ func move(d fixture) {
 			d.t.Errorf("to %s: the group is at %d, want %d: %s", c.to, got, c.want, shown.Body)
 		}
 	}
-	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // submitting twice does not shift the offsets again
+	d.done(shown, "", "/group") // submitting twice does not shift the offsets again
+	d.want(d.confirmInOtherTab(shown), http.StatusConflict, grown)
 	if got := d.committed(group, "moved"); got != 2 {
 		d.t.Errorf("the group is at %d", got)
 	}
+}
+
+func resetTimes(d fixture) {
+	const form = "/change/move-group?name=timed&plan&to=time&time="
+	d.topic("timed", time.Hour, time.Hour)
+	d.commit("timed", "timed", 0)
+	d.get(form+"2200-01-01", "2200-01-01 00:00:00 UTC is in the future")
+
+	// The record is after the plan's time, but before the time that -1ms means at the confirmation.
+	shown := d.get(form+"-1ms", "never read 2 records", "--to @2")
+	if strings.Contains(shown.Text(), "future") {
+		d.t.Errorf("the plan says %q, want no warning for a time in the past", shown.Text())
+	}
+	d.write("timed", 0)
+	written := time.Now()
+	d.Await("the record is older than 1 ms", func() bool { return time.Since(written) > 5*time.Millisecond })
+	d.done(shown, "", "/group")
+	if got := d.committed("timed", "timed"); got != 2 {
+		d.t.Errorf("the group is at %d, want 2 as in the plan", got)
+	}
+}
+
+func resetToGroup(d fixture) {
+	const form = "/change/move-group?name=follower&plan&to=group&other=leader+"
+	d.topic("led", 0, 0, 0)
+	d.commit("follower", "led", 0)
+	d.commit("leader", "led", 1)
+	d.get(form, "never read 1 record")
+	d.commit("leader ", "led", 3)
+	d.get(form, "never read 3 records")
 }
 
 func groupDeletion(d fixture) {
@@ -290,7 +328,7 @@ func groupDeletion(d fixture) {
 	d.commit("done", "two", 0)
 	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "with 2 committed offsets")
 	d.done(shown, "", "/groups")
-	d.want(d.confirm(shown, ""), http.StatusNotFound, "no group done")
+	d.want(d.confirmInOtherTab(shown), http.StatusNotFound, "no group done")
 }
 
 func shareGroup(d fixture) {
@@ -331,6 +369,7 @@ func resending(d fixture) {
 	const form = "/change/resend-letters?name=doers"
 	d.get(form, "Failed since")
 	d.want(d.b.Get(form+"&plan&since=then"), http.StatusUnprocessableEntity, "is not a time")
+	d.get(form+"&plan&from=dlq.tasks&since=-1h", "sends 1 job again", "--since 2") // the command has the date that -1h means
 	shown := d.get(form+"&plan&from=dlq.tasks", "sends 1 job again", "watchers", "no key, value", "group resend doers --from dlq.tasks")
 	post("more-tasks", "0", []byte("v"))
 	d.done(d.want(d.confirm(shown, ""), http.StatusConflict, grown, "more-tasks"), "", "/group")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -28,7 +27,7 @@ func addPartitions(r *console.Request) (dialog.Dialog, error) {
 	if err := cmp.Or(err, r.NeedOnTopic(t, kadm.OpAlter)); err != nil {
 		return dialog.Dialog{}, err
 	}
-	f := growthForm{Topic: t.Topic, Now: len(t.Partitions), Total: strings.TrimSpace(r.URL.Query().Get("total"))}
+	f := growthForm{Topic: t.Topic, Now: len(t.Partitions), Total: dialog.Field(r.URL.Query(), "total")}
 	return dialog.Dialog{Title: "Add partitions to " + t.Topic, Section: topicsURL, Back: console.TopicURL(t.Topic), Name: "grow", Form: f,
 		Propose: func() (dialog.Proposal, error) { return proposeGrowth(r, f) }}, nil
 }

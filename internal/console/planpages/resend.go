@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
 	"holdfast/internal/ops/resend"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/units"
@@ -36,7 +36,7 @@ type resendPlan struct {
 
 func resendDeadLetters(r *console.Request) (dialog.Dialog, error) {
 	s, err := groupStateOf(r)
-	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
+	field := func(name string) string { return dialog.Field(r.URL.Query(), name) }
 	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
 		Args: resend.Args{From: field("from"), To: field("to"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
 	if f.Topic != "" {
@@ -47,7 +47,9 @@ func resendDeadLetters(r *console.Request) (dialog.Dialog, error) {
 }
 
 func proposeResend(r *console.Request, group string, words resend.Args) (dialog.Proposal, error) {
-	order, err := words.Parse(group, r.Conn.Clock.Now())
+	now := dialog.PlanTime(r)
+	words.Since, words.Until = position.Absolute(words.Since, now), position.Absolute(words.Until, now)
+	order, err := words.Parse(group, now)
 	if err != nil {
 		return dialog.Proposal{}, err
 	}

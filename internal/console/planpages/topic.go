@@ -63,7 +63,7 @@ func (s setting) IsEndless() bool {
 
 func createTopic(r *console.Request) (dialog.Dialog, error) {
 	q := r.URL.Query()
-	f := creationForm{strings.TrimSpace(q.Get("topic")), q.Get("partitions"), q.Get("replicas"), q.Get("settings")}
+	f := creationForm{dialog.Field(q, "topic"), q.Get("partitions"), q.Get("replicas"), q.Get("settings")}
 	return dialog.Dialog{Title: "Create a topic", Section: topicsURL, Back: topicsURL, Name: "create", Form: f,
 		Propose: func() (dialog.Proposal, error) { return proposeCreation(r, f) }}, nil
 }
@@ -173,7 +173,7 @@ func changeSetting(r *console.Request) (dialog.Dialog, error) {
 	f := settingForm{Topic: t.Topic, Key: key, Now: setting{key.Name, before.Values[key.Name]}, Value: before.Values[key.Name],
 		Keys: slices.DeleteFunc(config.TopicKeys(), func(k config.Key) bool { return k.Deprecated || k.Ignored != "" })}
 	if q.Has("value") {
-		f.Value = strings.TrimSpace(q.Get("value"))
+		f.Value = dialog.Field(q, "value")
 	}
 	change := kadm.AlterConfig{Op: kadm.SetConfig, Name: key.Name, Value: &f.Value}
 	if q.Get("plan") == "default" {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -67,7 +66,7 @@ func undeleteTopic(r *console.Request) (dialog.Dialog, error) {
 	q := r.URL.Query()
 	u := undeletion{DeletedTopic: t, As: t.Topic, Force: q.Get("force") != ""}
 	if q.Has("as") {
-		u.As = strings.TrimSpace(q.Get("as"))
+		u.As = dialog.Field(q, "as")
 	}
 	return dialog.Dialog{Title: "Undelete topic " + t.Topic, Section: topicsURL, Back: deletedURL, Name: "undelete", Form: u,
 		Propose: func() (dialog.Proposal, error) { return u.propose(r) }}, err

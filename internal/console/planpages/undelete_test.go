@@ -38,11 +38,11 @@ func TestUndelete_UnderItsNameOrAnother(t *testing.T) {
 	}
 	d.done(shown, "", "/topics/pay")
 	d.Await("the group has its offset", func() bool { return d.committed("reader", "pay") == 2 })
-	d.want(d.confirm(shown, ""), http.StatusNotFound, "is back already")
+	d.want(d.confirmInOtherTab(shown), http.StatusNotFound, "is back already")
 
 	form = d.softDelete("pay")
 	ticked := d.get(form+"&force=1", "comes back with its records")
-	d.want(d.confirm(shown, ""), http.StatusConflict, grown) // the confirmed plan was for the earlier deletion
+	d.want(d.confirmInOtherTab(shown), http.StatusConflict, grown) // the confirmed plan was for the earlier deletion
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, nil, "pay")
 	d.must(err)
 	d.want(d.b.Get(form), http.StatusUnprocessableEntity, "topic pay exists", "To have both topics")

@@ -135,6 +135,24 @@ func (m Marks) CheckReached(p Point) error {
 // Time returns the point's time, or the zero time if the point was not given as a time.
 func (p Point) Time() time.Time { return p.at }
 
+// Absolute returns a text for ParseTime that means the same time whenever it is parsed. Only a relative time changes.
+func Absolute(text string, now time.Time) string {
+	at, err := ParseTime(text, now)
+	if err != nil || !strings.HasPrefix(bare(text), "-") {
+		return text
+	}
+	return at.UTC().Format(time.RFC3339Nano)
+}
+
+// FutureWarning returns a warning for a reset of offsets to a time after `now`, and "" for any other point.
+func (p Point) FutureWarning(now time.Time) string {
+	if !p.at.After(now) {
+		return ""
+	}
+	return fmt.Sprintf("%s is in the future, so the group goes to the end of each partition that has no record with such a "+
+		"timestamp. It does not wait for that time. A time without a zone is in UTC.", p.Date())
+}
+
 // Date returns the point's time formatted in UTC, or "" if the point was not given as a time.
 func (p Point) Date() string {
 	if p.Kind != pointInstant {

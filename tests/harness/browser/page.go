@@ -239,6 +239,23 @@ func (p *Page) Click(selector string) {
 // ClickText is like Click, but only considers elements that contain `text`.
 func (p *Page) ClickText(selector, text string) {
 	p.tb.Helper()
+	x, y := p.awaitClickable(selector, text)
+	must(p, "click on "+selector, chromedp.MouseClickXY(x, y))
+}
+
+// ClickTwice is like Click, but then calls `between` and clicks on the same spot again, even if the first click has begun
+// to load another page.
+func (p *Page) ClickTwice(selector string, between func()) {
+	p.tb.Helper()
+	x, y := p.awaitClickable(selector, "")
+	must(p, "click on "+selector, chromedp.MouseClickXY(x, y))
+	between()
+	must(p, "click again on "+selector, chromedp.MouseClickXY(x, y))
+}
+
+// awaitClickable returns the centre of the element that ClickText clicks on.
+func (p *Page) awaitClickable(selector, text string) (x, y float64) {
+	p.tb.Helper()
 	find := fmt.Sprintf(`(() => {
 		const e = [...document.querySelectorAll(%s)].find(e => e.checkVisibility() && !e.disabled && e.textContent.includes(%s))
 		if (!e || document.readyState != "complete") return []
@@ -256,7 +273,7 @@ func (p *Page) ClickText(selector, text string) {
 		at, err = run(p, chromedp.Evaluate[[]float64](find))
 		return err == nil && len(at) == 2
 	})
-	must(p, "click on "+selector, chromedp.MouseClickXY(at[0], at[1]))
+	return at[0], at[1]
 }
 
 // Type replaces the text of an input field by typing `text` key by key.

@@ -138,7 +138,7 @@
   }
 
   function checkTyped(form) {
-    const wrong = all("[data-must-equal]", form).some((input) => input.value !== input.dataset.mustEqual);
+    const wrong = all("[data-must-equal]", form).some((input) => input.value.trim() !== input.dataset.mustEqual);
     const buttons = all("button:not([type=button])", form), dangerous = buttons.filter((b) => b.matches(".danger"));
     for (const button of dangerous.length ? dangerous : buttons) button.disabled = wrong;
   }
