@@ -57,6 +57,22 @@ func TestACL_NamesSubjects(t *testing.T) {
 	acl("delete --subject shop/money.proto --yes", "deleted")
 }
 
+func TestACL_KeepsTheSpaceInANameAndWarns(t *testing.T) {
+	t.Parallel()
+	addr, secret := realBroker(t)
+	run := func(args ...string) result {
+		t.Helper()
+		return hf(t, "", append(args, "-O", "json", "-b", addr, "-X", "broker.secret.file="+secret)...)
+	}
+	const warning = `the name "app " begins or ends with white space`
+	run("user", "create", "app ").want(t, 0, warning, `"user": "app "`)
+	run("acl", "grant", "producer", "app ", "--topic", "orders", "--yes").want(t, 0, warning, `app "`)
+	run("acl", "create", "ann", "--allow", "read", "--group", "app ").want(t, 0, warning, `"name": "app "`)
+	if plain := run("acl", "create", "ann", "--allow", "read", "--group", "a b").want(t, 0); strings.Contains(plain.err, "white space") {
+		t.Errorf("the command says %q, want no warning for a space within a name", plain.err)
+	}
+}
+
 // On a terminal, the ACLs are shown on stderr with the confirmation prompt, and stdout has only results.
 func TestACL_Asks(t *testing.T) {
 	for answer, created := range map[string]bool{"no\n": false, "yes\n": true} {

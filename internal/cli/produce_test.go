@@ -480,6 +480,12 @@ func TestProduce_KeysHeadersTombstones(t *testing.T) {
 	}
 }
 
+func TestProduce_KeepsTheSpaceInAHeaderAndWarns(t *testing.T) {
+	_, addr := fake(t, "t")
+	hf(t, "x\n", "produce", "t", "-p", "0", "-H", "source: web", "-b", addr).want(t, 0, `the header "source" with the value " web"`)
+	hf(t, "", "consume", "t", "-n", "1", "-f", "%h{[%v]}", "-b", addr).want(t, 0, "[ web]")
+}
+
 // A script that resumes until it succeeds must be able to see that it never will.
 func TestProduce_ResumeSaysWhenItCannotHelp(t *testing.T) {
 	_, addr := fake(t, "t")

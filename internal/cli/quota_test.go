@@ -36,3 +36,18 @@ func TestQuota_LifeOfOne(t *testing.T) {
 	q("delete", "--user", "ann").want(t, 1, "there is no quota for user ann", "quota list")
 	q("list").want(t, 0, "consumer_byte_rate")
 }
+
+func TestQuota_ANameThatLimitsNobodyIsRefusedOrWarnedOf(t *testing.T) {
+	t.Parallel()
+	addr, _ := realBroker(t)
+	set := func(flag, name string) result {
+		t.Helper()
+		return hf(t, "", "quota", "set", "producer_byte_rate=1MiB", flag, name, "-b", addr)
+	}
+	set("--user", "*").want(t, 2, "--default-user")
+	set("--client-id", "*").want(t, 2, "--default-client-id")
+	set("--user", "app ").want(t, 0, `warning: A quota for the user "app " does not limit "app"`)
+	set("--user", "User:app").want(t, 0, `warning: A quota for the user "User:app" does not limit "app"`)
+	hf(t, "", "quota", "delete", "--user", "app", "-b", addr).want(t, 1, "there is no quota for user app")
+	hf(t, "", "quota", "list", "-O", "json", "-b", addr).want(t, 0, `"user": "app "`, `"user": "User:app"`)
+}

@@ -167,6 +167,11 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 	if p.template, err = o.input.template(); err != nil {
 		return nil, err
 	}
+	for _, h := range p.template.Headers {
+		if display.IsPadded(h.Key) || display.IsPadded(string(h.Value)) {
+			a.Talk("warning: -H stores the header %q with the value %.60q, including the surrounding white space", h.Key, h.Value)
+		}
+	}
 	if o.ackFormat != "" {
 		if p.ackFormat, err = newFormatter(a.Streams, o.ackFormat); err != nil {
 			return nil, failure.Usagef("--ack-format: %v", err)

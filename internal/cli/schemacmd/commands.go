@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -11,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/protocol/schema"
@@ -92,4 +94,21 @@ func subjectOf(args []string) (string, error) {
 		return "", failure.Usagef("%v", err)
 	}
 	return args[0], nil
+}
+
+// checkPadding refuses a name with surrounding white space, unless that subject exists. A schema would otherwise start a
+// new subject, and not be compared with the versions of the subject that was meant.
+func (a *app) checkPadding(ctx context.Context, subject string) error {
+	if !display.IsPadded(subject) {
+		return nil
+	}
+	exists, err := a.registry().HasSubject(ctx, subject)
+	switch {
+	case err != nil:
+		return fmt.Errorf("look for the subject %q, whose name begins or ends with white space: %w", subject, err)
+	case !exists:
+		return failure.Usagef("there is no subject %q, and its name begins or ends with white space; use %q",
+			subject, strings.TrimSpace(subject))
+	}
+	return nil
 }

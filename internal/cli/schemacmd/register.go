@@ -44,6 +44,9 @@ func (a *app) registerCommand() *cobra.Command {
 			return err
 		}
 		return a.withCluster(cmd, func(ctx context.Context) error {
+			if err := a.checkPadding(ctx, subject); err != nil {
+				return err
+			}
 			r := registration{Registration: schemainfo.Registration{Subject: subject}, Cluster: a.Target}
 			if err := r.Run(ctx, a.registry(), body, *isDry); err != nil {
 				return fmt.Errorf("register in %s: %w", subject, err)

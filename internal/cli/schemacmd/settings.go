@@ -78,6 +78,9 @@ func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ sch
 		path := route + url.PathEscape(subject)
 		return a.withCluster(cmd, func(ctx context.Context) (err error) {
 			if isSet {
+				if err := a.checkPadding(ctx, subject); err != nil {
+					return err
+				}
 				err = a.registry().Set(ctx, path+query, next)
 			} else if *reset {
 				err = a.registry().Reset(ctx, path)

@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/accessadmin"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
@@ -67,6 +68,7 @@ func (a *App) aclCreateCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			a.warnOfPaddedACLs(rules)
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
 				a.warnOfGroupDeny(ctx, rules)
 				if o.dryRun {
@@ -77,6 +79,25 @@ func (a *App) aclCreateCommand() *cobra.Command {
 		})}
 	a.aclRuleFlags(cmd, &o)
 	return cmd
+}
+
+func (a *App) warnOfPaddedACLs(rules []access.Rule) {
+	var names []string
+	for _, r := range rules {
+		_, who, _ := strings.Cut(string(r.Principal), ":")
+		names = append(names, who, r.Name)
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		a.warnIfPadded(name)
+	}
+}
+
+// warnIfPadded warns of a name with surrounding white space, which later output would not show.
+func (a *App) warnIfPadded(name string) {
+	if display.IsPadded(name) {
+		a.Talk("warning: the name %q begins or ends with white space, so it does not match %q", name, strings.TrimSpace(name))
+	}
 }
 
 // warnOfGroupDeny names the users whom new ACLs would refuse because their tokens have no complete list of groups.

@@ -32,6 +32,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 			"  holdfast acl grant streams counts --topic words --group word-count\n" +
 			"  holdfast acl grant admin root --yes",
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
+		a.warnOfPaddedACLs(rules)
 		missing, err := accessadmin.MissingACLs(ctx, a.Client, rules)
 		switch {
 		case err != nil:

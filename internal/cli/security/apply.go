@@ -128,7 +128,7 @@ func (a *App) warnOfGroups(ctx context.Context, changes []*change) {
 			added = append(added, c.rule)
 		case c.stage == setQuota && !warned[c.of]:
 			warned[c.of] = true
-			a.warnOfGroupQuota(entityOf(c.of.entity))
+			a.warnOfQuotaName(entityOf(c.of.entity))
 		}
 	}
 	a.warnOfGroupDeny(ctx, added)

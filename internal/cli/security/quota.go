@@ -101,6 +101,9 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if kind := accessadmin.WildcardIn(e); kind != "" {
+				return failure.Usagef("--%s '*' would limit nobody, because quotas have no wildcards; use --default-%[1]s", kind)
+			}
 			var ops []kadm.AlterClientQuotaOp
 			for _, word := range args {
 				key, text, _ := strings.Cut(word, "=")
@@ -110,7 +113,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 				}
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
 			}
-			a.warnOfGroupQuota(e)
+			a.warnOfQuotaName(e)
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterQuota(ctx, adm, e, ops) })
 		})}
 	who.flags(a, cmd)
@@ -118,8 +121,8 @@ func (a *App) quotaSetCommand() *cobra.Command {
 	return cmd
 }
 
-func (a *App) warnOfGroupQuota(e kadm.ClientQuotaEntity) {
-	if warning := accessadmin.GroupQuotaWarning(e); warning != "" {
+func (a *App) warnOfQuotaName(e kadm.ClientQuotaEntity) {
+	if warning := accessadmin.QuotaWarning(e); warning != "" {
 		a.Talk("warning: %s", warning)
 	}
 }
@@ -223,7 +226,7 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	}
 	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
 	for _, q := range all {
-		a.warnOfGroupQuota(q.Entity)
+		a.warnOfQuotaName(q.Entity)
 		row := listedQuota{Entity: map[string]*string{}, Quotas: map[string]float64{}, Throttled: throttled.By(q)}
 		for _, c := range q.Entity {
 			row.Entity[c.Type] = c.Name

@@ -89,6 +89,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 			if len(want) == 0 {
 				want = accessadmin.DefaultMechanisms()
 			}
+			a.warnIfPadded(args[0])
 			password, drawn, err := a.Password(o.source)
 			if err != nil {
 				return err

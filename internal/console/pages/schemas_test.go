@@ -98,3 +98,17 @@ func TestSchemas_AConfirmationRegistersOnlyWhatWasChecked(t *testing.T) {
 	want(b.Confirm(want(b.Get(level+"pay-value&level=NONE"), http.StatusOK, "will accept versions")), http.StatusOK, "level is NONE")
 	want(b.Confirm(b.Get(level+"pay-value&level=global")), http.StatusOK, "Compatibility BACKWARD")
 }
+
+func TestSchemas_ATypedSubjectIsTrimmedUnlessItExists(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{}, pages.All()...)
+	b := c.Browser()
+	registerSchema(t, c, "pay-value", "")
+	registerSchema(t, c, "odd ", "")
+	for _, subject := range []string{"pay-value ", "\tpay-value", "odd "} {
+		got := b.Post("/change/register-schema", url.Values{"subject": {subject}, "type": {"AVRO"}, "schema": {`"int"`}})
+		if want := "incompatible at level BACKWARD"; !strings.Contains(got.Text(), want) {
+			t.Errorf("the plan for %q says %q, want %q", subject, got.Text(), want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/schemalookup"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/scan"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/security/access"
@@ -49,7 +50,7 @@ func newPageSet(at Timing, schemas *schemalookup.Client) console.PageSet {
 		Style:     style,
 		Funcs: template.FuncMap{"line": line, "readable": readable, "origin": origin,
 			"whyUndecoded": whyUndecoded, "lacksRegistry": lacksRegistry, "undecodedNotice": undecodedNotice,
-			"number": numberIn, "keyTypes": decode.NumberTypes},
+			"number": numberIn, "keyTypes": decode.NumberTypes, "isPadded": display.IsPadded},
 		TopicTabs: []console.Link{{Title: "Records", URL: "/records", If: console.AllowedOnTopic(access.Read)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /topics/{topic}/records":                             console.NamingPermission(access.Read, p.list),

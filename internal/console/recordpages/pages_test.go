@@ -289,6 +289,19 @@ func writesARecord(f fixture) {
 		}
 	}
 	f.page("/topics/typed/records", "4 records.")
+
+	got = f.want(f.b.Post(path, url.Values{"value": {" x "}, "partition": {" 4 "}, "headers": {" source : web \r\n \r\nblank: "}}),
+		http.StatusOK, "Partition 4", "blank empty")
+	header, value := f.b.Get(got.URL.Path+"/header-0").Body, f.b.Get(got.URL.Path+"/value").Body
+	if header != "web" || value != " x " || strings.Contains(got.Body, "rec-padded") {
+		f.t.Errorf("the header is %q and the value %q, want only the header's name and value trimmed: %s", header, value, got.Text())
+	}
+	padded := &kgo.Record{Topic: "typed", Headers: []kgo.RecordHeader{{Key: "source ", Value: []byte(" web")}}}
+	f.produce(f.Client, padded)
+	page := f.page(fmt.Sprintf("/topics/typed/records/%d/%d", padded.Partition, padded.Offset))
+	if marked := found(`rec-padded">([^<]*)<`, page.Body); !slices.Equal(marked, []string{"source ", " web"}) {
+		f.t.Errorf("the page marks %q, want the header's name and value", marked)
+	}
 }
 
 func tails(f fixture) {

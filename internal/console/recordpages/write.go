@@ -1,6 +1,7 @@
 package recordpages
 
 import (
+	"bytes"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/produce"
@@ -109,17 +111,16 @@ func recordOf(form url.Values) (r *kgo.Record, err error) {
 	return r, err
 }
 
-// parseHeaders parses one header from each line that is not empty.
+// parseHeaders parses one header from each line that is not blank, and drops the white space around its name and value.
 func parseHeaders(lines string) (headers []kgo.RecordHeader, _ error) {
-	for text := range strings.Lines(lines) {
-		if text = strings.TrimRight(text, "\r\n"); text == "" {
-			continue
-		}
-		h, ok := produce.ParseHeader(text)
+	for _, text := range dialog.Lines(lines) {
+		h, ok := produce.ParseHeader(strings.TrimSpace(text))
 		if !ok {
 			return nil, failure.Usagef("%q is not a header; expected NAME:VALUE", text)
 		}
-		headers = append(headers, h)
+		// bytes.TrimSpace returns nil for a blank value, and nil would be stored as null.
+		value := append([]byte{}, bytes.TrimSpace(h.Value)...)
+		headers = append(headers, kgo.RecordHeader{Key: strings.TrimSpace(h.Key), Value: value})
 	}
 	return headers, nil
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strings"
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
@@ -18,7 +17,7 @@ import (
 type copyForm struct{ Action, Topic, Partition, Partitioner string }
 
 func copyFormOf(action string, e row, input url.Values) copyForm {
-	return copyForm{Action: action, Topic: cmp.Or(strings.TrimSpace(input.Get("to")), e.Topic), Partition: input.Get("into"),
+	return copyForm{Action: action, Topic: cmp.Or(dialog.Field(input, "to"), e.Topic), Partition: input.Get("into"),
 		Partitioner: input.Get("partitioner")}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/console"
+	"holdfast/internal/console/dialog"
 	"holdfast/internal/ops/decode/jsonin"
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/encode"
@@ -87,7 +88,7 @@ func (p *pages) encodePart(r *console.Request, topic, part string, document []by
 		return nil, err
 	}
 	defer end()
-	registry, message := p.registry(r), r.PostForm.Get(part+"-message")
+	registry, message := p.registry(r), dialog.Field(r.PostForm, part+"-message")
 	target, err := encode.Latest(ctx, registry, topic, part)
 	var encoder *encode.Encoder
 	if err == nil {

@@ -66,10 +66,8 @@ func (f schemaForm) parse() (body schemainfo.Version, line shell.Command, err er
 		return body, line, failure.Usagef("%.40q is not a type of schema", f.Type)
 	}
 	line = shell.Holdfast("schema register", f.Subject, file)
-	for text := range strings.Lines(f.References) {
-		if text = strings.TrimSpace(text); text == "" {
-			continue
-		}
+	for _, text := range dialog.Lines(f.References) {
+		text = strings.TrimSpace(text)
 		to, err := schemainfo.ParseReference(text)
 		if err != nil {
 			return body, line, err
@@ -80,11 +78,16 @@ func (f schemaForm) parse() (body schemainfo.Version, line shell.Command, err er
 }
 
 func (f schemaForm) propose(r *console.Request) (dialog.Proposal, error) {
+	ctx, at := r.Context(), registryOf(r)
+	subject, err := dialog.Name(f.Subject, func(name string) (bool, error) { return at.HasSubject(ctx, name) })
+	if err != nil {
+		return dialog.Proposal{}, err
+	}
+	f.Subject = subject
 	body, line, err := f.parse()
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
-	ctx, at := r.Context(), registryOf(r)
 	latest, err := latestOf(r, f.Subject)
 	if err != nil {
 		return dialog.Proposal{}, err

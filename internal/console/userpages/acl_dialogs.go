@@ -1,6 +1,7 @@
 package userpages
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -78,22 +79,18 @@ func aclDialog(r *console.Request, title, name string, propose func(aclForm) (di
 // Chosen returns the operations whose boxes are checked.
 func (f aclForm) Chosen() []string { return f.Values["operation"] }
 
-func (f aclForm) field(name string) string { return strings.TrimSpace(f.Get(name)) }
-
-// list returns the lines of a field that are not empty.
-func (f aclForm) list(name string) (lines []string) {
-	for line := range strings.Lines(f.Get(name)) {
-		if line = strings.TrimSpace(line); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	return lines
-}
-
 func grantRole(r *console.Request) (dialog.Dialog, error) {
 	return aclDialog(r, "Grant a role", "grant", func(f aclForm) (dialog.Proposal, error) {
-		names := accessadmin.ACLNames{Topics: f.list("topics"), Groups: f.list("groups"), Ids: f.list("ids")}
-		rules, err := names.Role(f.Get("role"), f.field("user"))
+		read := nameReader{r}
+		user, badUser := read.principal(f.Get("user"))
+		topics, badTopics := read.resources("topic", dialog.Lines(f.Get("topics"))...)
+		groups, badGroups := read.resources("group", dialog.Lines(f.Get("groups"))...)
+		ids, badIDs := read.resources("transactional-id", dialog.Lines(f.Get("ids"))...)
+		if err := cmp.Or(badUser, badTopics, badGroups, badIDs); err != nil {
+			return dialog.Proposal{}, err
+		}
+		names := accessadmin.ACLNames{Topics: topics, Groups: groups, Ids: ids}
+		rules, err := names.Role(f.Get("role"), user)
 		if err != nil {
 			return dialog.Proposal{}, failure.Usagef("%s", flagsAsFields.Replace(err.Error()))
 		}
@@ -108,17 +105,22 @@ var flagsAsFields = strings.NewReplacer("--topic NAME", "fill in Topics", "--gro
 
 func createACL(r *console.Request) (dialog.Dialog, error) {
 	return aclDialog(r, "Create an ACL", "acl", func(f aclForm) (dialog.Proposal, error) {
-		names, isKnown := namesOf(f.Get("resource"), f.field("name"))
+		user, badUser := nameReader{r}.principal(f.Get("user"))
+		name, badName := nameReader{r}.resources(f.Get("resource"), f.Get("name"))
+		if err := cmp.Or(badUser, badName); err != nil {
+			return dialog.Proposal{}, err
+		}
+		names, isKnown := namesOf(f.Get("resource"), name[0])
 		switch {
 		case !isKnown:
 			return dialog.Proposal{}, failure.Usagef("%q is not a type of resource", f.Get("resource"))
-		case !names.Cluster && f.field("name") == "":
+		case !names.Cluster && name[0] == "":
 			return dialog.Proposal{}, failure.Usagef("the resource needs a name; * stands for every name")
 		case len(f.Chosen()) == 0:
 			return dialog.Proposal{}, failure.Usagef("choose at least one operation")
 		}
-		spec := specOf(names, f.Get("permission") == "deny", f.Chosen(), f.list("host"))
-		rules, err := spec.Rules([]string{f.field("user")})
+		spec := specOf(names, f.Get("permission") == "deny", f.Chosen(), dialog.Lines(dialog.Field(f.Values, "host")))
+		rules, err := spec.Rules([]string{user})
 		if err != nil {
 			return dialog.Proposal{}, err
 		}

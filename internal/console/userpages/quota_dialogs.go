@@ -2,6 +2,7 @@ package userpages
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -25,7 +26,7 @@ type quotaPlan struct {
 	Entity, Quota string
 	From, To      string // From and To are the formatted limits. Each is empty if there is no quota.
 	IsDefault     bool
-	Warning       string // Warning is set if the quota is for a group of users.
+	Warning       string // Warning is set if a name is unlikely to match the clients that were meant.
 }
 
 // quotaQuery returns the URL query that selects the entity and the quota of a line of the list.
@@ -58,16 +59,33 @@ func (f quotaForm) entity() (e kadm.ClientQuotaEntity, _ error) {
 	return e, nil
 }
 
+// withNamesRead returns the form with the names that the typed ones mean.
+func (f quotaForm) withNamesRead(r *console.Request) (quotaForm, error) {
+	read := quotaForm{maps.Clone(f.Values)}
+	for _, kind := range quota.Types() {
+		name, err := nameReader{r}.quotaName(kind, f.Get(kind))
+		if err != nil {
+			return f, err
+		}
+		read.Set(kind, name)
+	}
+	return read, nil
+}
+
 func setQuota(r *console.Request) (dialog.Dialog, error) {
 	f := quotaForm{r.URL.Query()}
 	propose := func() (dialog.Proposal, error) {
-		text := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(f.Get("limit")), "/s"))
+		text := strings.TrimSpace(strings.TrimSuffix(dialog.Field(f.Values, "limit"), "/s"))
 		value, ok := units.ParseRate(text)
 		if !ok {
 			return dialog.Proposal{}, failure.Usagef("limit: expected a number such as 50 or 10MiB, but got %q", f.Get("limit"))
 		}
 		change := kadm.AlterClientQuotaOp{Key: f.Get("quota"), Value: value}
-		return f.propose(r, change, shell.Holdfast("quota set", change.Key+"="+text))
+		read, err := f.withNamesRead(r)
+		if err != nil {
+			return dialog.Proposal{}, err
+		}
+		return read.propose(r, change, shell.Holdfast("quota set", change.Key+"="+text))
 	}
 	return dialog.Dialog{Title: "Set a quota", Section: "/users", Back: "/quotas", Name: "quota", Form: f, Propose: propose},
 		r.NeedOnCluster(kadm.OpAlterConfigs)
@@ -85,6 +103,10 @@ func deleteQuota(r *console.Request) (dialog.Dialog, error) {
 // propose plans a change of one quota. `line` is the command without the flags that select the entity.
 func (f quotaForm) propose(r *console.Request, change kadm.AlterClientQuotaOp, line shell.Command) (dialog.Proposal, error) {
 	e, err := f.entity()
+	if kind := accessadmin.WildcardIn(e); kind != "" && !change.Remove {
+		err = failure.Usagef("%s: * would limit nobody, because quotas have no wildcards; for the default quota, empty the field "+
+			"and check the box below it", kind)
+	}
 	if err == nil {
 		err = accessadmin.AlterQuota(r.Context(), r.Admin.ValidateAlterClientQuotas, e, change)
 	}
@@ -95,7 +117,7 @@ func (f quotaForm) propose(r *console.Request, change kadm.AlterClientQuotaOp, l
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
-	shown := quotaPlan{Entity: accessadmin.EntityText(e), Quota: change.Key, Warning: accessadmin.GroupQuotaWarning(e)}
+	shown := quotaPlan{Entity: accessadmin.EntityText(e), Quota: change.Key, Warning: accessadmin.QuotaWarning(e)}
 	if at := slices.IndexFunc(values, func(v kadm.ClientQuotaValue) bool { return v.Key == change.Key }); at >= 0 {
 		shown.From = accessadmin.AmountText(change.Key, values[at].Value)
 	}

@@ -72,8 +72,12 @@ func withPassword(r *console.Request, p dialog.Proposal, change accessadmin.NewP
 }
 
 func createUser(r *console.Request) (dialog.Dialog, error) {
-	name := strings.TrimSpace(r.URL.Query().Get("user"))
+	f := userForm{r.URL.Query().Get("user")}
 	propose := func() (dialog.Proposal, error) {
+		name, err := userName(f.Name, nameReader{r}.hasUser)
+		if err != nil {
+			return dialog.Proposal{}, err
+		}
 		u, _, err := userPlanOf(r, name)
 		switch {
 		case err != nil:
@@ -88,7 +92,7 @@ func createUser(r *console.Request) (dialog.Dialog, error) {
 			Button: "Create the user", Next: "/users", Notice: "User " + display.Clean(name) + " was created."}
 		return withPassword(r, p, accessadmin.NewPassword{User: name, Want: want}), nil
 	}
-	return dialog.Dialog{Title: "Create a user", Section: "/users", Back: "/users", Name: "user", Form: userForm{name}, Propose: propose},
+	return dialog.Dialog{Title: "Create a user", Section: "/users", Back: "/users", Name: "user", Form: f, Propose: propose},
 		cmp.Or(r.NeedOnCluster(kadm.OpAlter), checkEncrypted(r))
 }
 

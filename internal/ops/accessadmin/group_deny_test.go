@@ -48,9 +48,9 @@ func TestGroupDeny_SaysWhatIsUnknown(t *testing.T) {
 	}
 }
 
-func TestGroupQuotaWarning(t *testing.T) {
+func TestQuotaWarning_OfAGroup(t *testing.T) {
 	others := kadm.ClientQuotaEntity{{Type: "user"}, {Type: "client-id", Name: new("Group:pay")}}
-	if GroupQuotaWarning(kadm.ClientQuotaEntity{{Type: "user", Name: new("Group:pay")}}) == "" || GroupQuotaWarning(others) != "" {
-		t.Error("exactly a user called Group:NAME must cause a warning")
+	if QuotaWarning(kadm.ClientQuotaEntity{{Type: "user", Name: new("Group:pay")}}) == "" || QuotaWarning(others) != "" {
+		t.Error("the name Group:NAME must cause a warning for a user, and none for a client id")
 	}
 }

@@ -2,6 +2,7 @@ package accessadmin
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -61,12 +62,34 @@ func EntityText(e kadm.ClientQuotaEntity) string {
 	return strings.Join(parts, " with ")
 }
 
-// GroupQuotaWarning returns a warning if the entity's user looks like a group of users, and "" otherwise.
-func GroupQuotaWarning(e kadm.ClientQuotaEntity) string {
+// WildcardIn returns the type of the entity's first component that has the name "*", or "" if there is none. A quota
+// reads that name literally, whereas an ACL reads it as everybody.
+func WildcardIn(e kadm.ClientQuotaEntity) string {
 	for _, c := range e {
-		if c.Type == quota.TypeUser && c.Name != nil && strings.HasPrefix(*c.Name, access.GroupPrefix) {
-			return "A quota for " + display.Clean(*c.Name) + " limits nobody in that group, because quotas match only a user's own " +
+		if display.Deref(c.Name) == access.Wildcard {
+			return c.Type
+		}
+	}
+	return ""
+}
+
+// QuotaWarning returns a warning if a name in the entity is unlikely to match the clients that were meant, and ""
+// otherwise.
+func QuotaWarning(e kadm.ClientQuotaEntity) string {
+	for _, c := range e {
+		name, isUser := display.Deref(c.Name), c.Type == quota.TypeUser
+		likely := strings.TrimSpace(name)
+		if isUser {
+			likely = strings.TrimSpace(strings.TrimPrefix(likely, "User:"))
+		}
+		switch {
+		case isUser && strings.HasPrefix(name, access.GroupPrefix):
+			return "A quota for " + display.Clean(name) + " limits nobody in that group, because quotas match only a user's own " +
 				"name. Set a quota for each member, or a default for all users."
+		case likely == access.Wildcard:
+			return fmt.Sprintf("A quota for the %s %q matches only that exact name. The default quota applies to each %[1]s.", c.Type, name)
+		case likely != name:
+			return fmt.Sprintf("A quota for the %s %q does not limit %q, because quotas match a name exactly.", c.Type, name, likely)
 		}
 	}
 	return ""

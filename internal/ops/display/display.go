@@ -17,6 +17,9 @@ import (
 // a terminal.
 func Clean(text string) string { return shell.Visible(text) }
 
+// IsPadded reports whether a text begins or ends with white space, which a reader does not see.
+func IsPadded(text string) bool { return text != strings.TrimSpace(text) }
+
 // NumberOf returns the integer value of a setting. `ok` is false if the setting is missing or is not an integer.
 func NumberOf(r kadm.ResourceConfig, key string) (n int64, ok bool) {
 	at := slices.IndexFunc(r.Configs, func(c kadm.Config) bool { return c.Key == key })

@@ -108,6 +108,18 @@ func (r Registry) Subjects(ctx context.Context, s Scope) (names []string, err er
 	return names, err
 }
 
+// HasSubject reports whether a subject has a version that is not deleted.
+func (r Registry) HasSubject(ctx context.Context, subject string) (bool, error) {
+	if schema.CheckSubject(subject) != nil {
+		return false, nil
+	}
+	numbers, err := r.Numbers(ctx, subject, Live)
+	if IsNotFound(err) {
+		return false, nil
+	}
+	return len(numbers) > 0, err
+}
+
 // Numbers returns the version numbers of a subject in ascending order.
 func (r Registry) Numbers(ctx context.Context, subject string, s Scope) (numbers []int32, err error) {
 	err = r.Get(ctx, SubjectPath(subject)+"/versions"+s.query(), &numbers)
