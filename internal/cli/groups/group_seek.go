@@ -104,7 +104,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 // fixTime replaces a duration before now in --to with the time that it means, so that the plan can name the flag that repeats it.
 func (o *groupSeek) fixTime(now time.Time) {
 	to, err := position.ParseTarget(o.to, now)
-	if err == nil && to.Date() != "" && strings.HasPrefix(strings.TrimLeft(o.to, "@ "), "-") {
+	if err == nil && to.Date() != "" && position.IsRelative(o.to) {
 		o.to, o.wasAgo = "@"+to.Time().UTC().Format("2006-01-02T15:04:05.999Z"), true
 	}
 }

@@ -188,7 +188,7 @@ func (s search) URL(path string, pairs ...string) string {
 // search began, so that all parts have the same limits.
 func (s search) continuationURL(path string, pairs ...string) string {
 	for name, at := range map[string]time.Time{"time": s.filter.Since, "until": s.filter.Before} {
-		if strings.HasPrefix(strings.TrimPrefix(strings.TrimSpace(s.Get(name)), "@"), "-") {
+		if position.IsRelative(s.Get(name)) {
 			pairs = append(pairs, name, at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
 		}
 	}

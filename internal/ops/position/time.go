@@ -138,11 +138,14 @@ func (p Point) Time() time.Time { return p.at }
 // Absolute returns a text for ParseTime that means the same time whenever it is parsed. Only a relative time changes.
 func Absolute(text string, now time.Time) string {
 	at, err := ParseTime(text, now)
-	if err != nil || !strings.HasPrefix(bare(text), "-") {
+	if err != nil || !IsRelative(text) {
 		return text
 	}
 	return at.UTC().Format(time.RFC3339Nano)
 }
+
+// IsRelative reports whether a time is given as a duration before now.
+func IsRelative(text string) bool { return strings.HasPrefix(bare(text), "-") }
 
 // FutureWarning returns a warning for a reset of offsets to a time after `now`, and "" for any other point.
 func (p Point) FutureWarning(now time.Time) string {
