@@ -22,7 +22,8 @@ fi
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || true
 
 if [ -z "$before" ]; then
-	echo "Holdfast is installed and not started. Look at /etc/holdfast/server.properties, then: systemctl enable --now holdfast"
+	echo "Holdfast is installed and not started. To set up a secured cluster, begin with: holdfast cluster init --help"
+	echo "For a single open broker, check /etc/holdfast/server.properties, then run: systemctl enable --now holdfast"
 	echo "The manual begins at /usr/share/doc/holdfast/docs/README.md"
 elif [ -d /run/systemd/system ] && systemctl --quiet is-active holdfast; then
 	echo "Holdfast is upgraded. The broker runs in the old version until: systemctl restart holdfast"
