@@ -57,7 +57,7 @@ func readRecipe(t *testing.T, name string) (lines recipe) {
 
 func TestStandby_TheGuideToFailBack(t *testing.T) {
 	t.Parallel()
-	steps := readRecipe(t, "standby.md#fail-back")
+	steps := readRecipe(t, "standby.md#return-to-the-old-site-after-a-failover")
 	next := func(on cliCluster) result {
 		t.Helper()
 		line := strings.Replace(steps[0], "mirror promote", "mirror promote --idle 100ms", 1)
