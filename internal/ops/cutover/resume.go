@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -103,12 +104,28 @@ func (l Link) resumeGroups(ctx context.Context, status mirrorcall.Status, migrat
 	local, err := l.groupOffsets(ctx, here.among(names))
 	logs, noLogs := l.logRanges(ctx, here, here.among(names))
 	current := groupsOf(slices.DeleteFunc(local, func(p mirrorcall.GroupOffset) bool { return p.Deleted }))
+	hidden, noTopics := l.hiddenTopic(ctx, status.Topics)
 	for i, m := range migrations {
-		if m.Error == nil {
+		if migrations[i].Error = cmp.Or(m.Error, hidden); migrations[i].Error == nil {
 			migrations[i].resume(here, logs, traced, current, resumeOptions{hasMembers: active[m.Group], isPaused: status.Paused})
 		}
 	}
-	return cmp.Or(err, noLogs)
+	return cmp.Or(err, noLogs, noTopics)
+}
+
+// hiddenTopic reports a topic that the link's user may not describe, unless a planned promotion has copied its offsets.
+// The source leaves such a topic out of every group's offsets without an error, so any group may lack some.
+func (l Link) hiddenTopic(ctx context.Context, topics []mirrorcall.Topic) (*mirrorsource.Error, error) {
+	hasOffsets := func(t mirrorcall.Topic) bool { return !t.IsCopying() && t.Phase != forcedPhase }
+	names := namesOf(slices.DeleteFunc(slices.Clone(topics), hasOffsets))
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.GetTopics, Topics: names})
+	for _, name := range names {
+		if why := a.Cluster.Topics[name].Error; why != nil && why.Cause == mirrorsource.Forbidden {
+			return mirrorsource.Errorf(why.Cause, "the source hides any offsets that it has in %s; "+
+				"let the link's user describe that topic", name), nil
+		}
+	}
+	return nil, err
 }
 
 type resumeOptions struct{ hasMembers, isPaused bool } // whether the group runs here, and whether deletion.paused is set here
@@ -127,6 +144,10 @@ func (m *GroupMigration) resume(here topicSet, logs map[kafka.TopicPartition]mir
 			// Of the records that may differ from the source's, a mirror keeps only the unchecked ones.
 			t.Losses = slices.DeleteFunc(slices.Clone(t.Losses), func(r mirrorcall.Loss) bool { return r.Cause != mirrorcall.Unchecked })
 			f.Start = f.MirrorStart(t.Partitions[x.Partition].Start, log.From, divergedFrom(t, x.Partition), isHeld)
+			if !isStandby && x.Offset > divergedFrom(t, x.Partition) { // `mirror accept` would put a lowered offset out of range.
+				m.Error = cmp.Or(m.Error, mirrorsource.Errorf(mirrorstatus.UncheckedRecords, "%s has unchecked records, which "+
+					"`mirror losses` lists; first run `mirror accept`, or promote the topic with --force", place))
+			}
 		} else if isKnown {
 			f.Start = log.From
 		}

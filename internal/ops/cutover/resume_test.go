@@ -105,6 +105,12 @@ func TestResume_AMirrorThatFollowsATrimPassesNoOffset(t *testing.T) {
 			m := GroupMigration{Group: "g", Offsets: []mirrorsource.Commit{{Topic: "t", Offset: offset}}}
 			m.resume(here, map[kafka.TopicPartition]mirror.Span{at("t", 0): {From: sourceStart, To: end}}, nil,
 				groupsOf([]mirrorcall.GroupOffset{{Group: "g", Commit: mirrorsource.Commit{Topic: "t", Offset: current}}}), resumeOptions{})
+			if cause == mirrorcall.Unchecked && offset > lossFrom {
+				if m.Error == nil {
+					t.Fatalf("migration = %+v, want a refusal, because `mirror accept` would let the mirror delete its offset", m)
+				}
+				continue
+			}
 			if m.Error != nil || len(m.Offsets) != 1 {
 				t.Fatalf("migration = %+v, want one offset", m)
 			}

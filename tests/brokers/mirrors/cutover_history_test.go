@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
@@ -193,10 +194,13 @@ func TestHistory_NoGroupPassesUncheckedRecordsUntilTheyAreAccepted(t *testing.T)
 					p.Window != mirrorcall.Never {
 					t.Errorf("want a line for billing, and no window: %v, %s", p.Missing, p.Window)
 				}
-			} else {
-				wantDiverged(t, moveGroup(s, "billing"), 27, 0)
+				s.WantPosition("billing", "orders", 0)
+			} else { // After `mirror accept`, the offset 0 would lie below the log start.
+				if m := moveGroup(s, "billing"); m.Error == nil || m.Error.Cause != mirrorstatus.UncheckedRecords {
+					t.Errorf("migration = %+v, want a refusal for unchecked records", m)
+				}
+				s.WantPosition("billing", "orders", -1)
 			}
-			s.WantPosition("billing", "orders", 0)
 			if acceptAll(s); isStandby {
 				s.AwaitRounds()
 			} else {
@@ -205,6 +209,49 @@ func TestHistory_NoGroupPassesUncheckedRecordsUntilTheyAreAccepted(t *testing.T)
 			s.WantPosition("billing", "orders", 27)
 		})
 	}
+}
+
+// The source leaves the topics that the link's user may not describe out of a group's offsets, without an error.
+func TestHistory_NoGroupMovesWhileTheSourceHidesAMirroredTopic(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		s := fixture.NewSites(t, 1, 1)
+		s.Target.AdminListeners = true
+		s.Source.Brokers[0].Settings = []config.Setting{brokertest.Setting("super.users", "User:ANONYMOUS")}
+		s.Source.Start()
+		s.Target.Start()
+		for _, topic := range []string{"invoices", "orders"} {
+			s.Topic(topic, 1)
+			s.Write(topic, 0, 10)
+			s.Source.SeekGroup("billing", topic, 4)
+			s.Mirror(topic)
+			s.AwaitEnd(topic, 10)
+		}
+		allow := func(topic string) {
+			s.MustAdmin(kadm.NewClient(s.Source.Admin).CreateACLs(t.Context(), kadm.NewACLs().Allow("User:ANONYMOUS").Topics(topic).
+				Groups("*").Clusters().Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral)))
+		}
+		allow("invoices")
+		s.Source.SetSecurityMode(s.Source.Admin, "enforce")
+		s.Source.Brokers[0].Kill(1)
+		s.Source.Brokers[0].Settings = nil
+		s.Source.StartAll()
+		<-time.After(time.Minute)
+
+		if m := moveGroup(s, "billing"); m.Error == nil || m.Error.Cause != mirrorsource.Forbidden {
+			t.Errorf("migration = %+v, want a refusal for the hidden topic", m)
+		}
+		invoices, err := cutover.ParseSelector("invoices")
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantRefusedFor(s, cutover.Promotion{Topics: invoices}, cutover.NotMigrated)
+		s.WantPosition("billing", "invoices", -1)
+
+		allow("orders")
+		<-time.After(time.Minute)
+		moveGroup(s, "billing")
+		s.WantPosition("billing", "orders", 4)
+	})
 }
 
 func TestHistory_AWayBackRaisesNoOffsetPastWhatTheSourceHasLost(t *testing.T) {
