@@ -36,7 +36,7 @@
 //	group_settings.go  migrating the settings of groups
 //	redelivery.go      jobs that share groups get again after their migration
 //	history.go         up to which offset both clusters have the same records
-//	starts.go          raising committed offsets to the log start after a forced promotion
+//	starts.go          raising committed offsets to the log start after a promotion
 //	group_offsets.go   committed offsets in deleted mirrors, for a new mirror or for the source
 //	partial.go         groups and producers affected by promoting only some topics
 //	obstacles.go       deciding whether mirrors may be promoted

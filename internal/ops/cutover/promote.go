@@ -124,8 +124,7 @@ type PromotionPlan struct {
 	// writes.
 	Promoted bool `json:"promoted"`
 	Open     bool `json:"open"`
-	// Raised holds the groups whose offsets a forced promotion raises, because they are below the log start
-	// offsets.
+	// Raised holds the groups whose offsets are raised after the promotion, because they are below the log start offsets.
 	Raised []GroupMigration `json:"raised,omitzero"`
 	// Held names the topics whose retention is suspended for a day.
 	Held []string `json:"held,omitzero"`
@@ -212,11 +211,6 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	if p.scope, err = l.scope(ctx, r); err != nil {
 		return p, err
 	}
-	if raising := r.forcedTopics(p.scope.status); len(raising) > 0 {
-		if p.Raised, err = l.planRaiseToStarts(ctx, raising); err != nil {
-			return p, err
-		}
-	}
 	switch {
 	case r.Force:
 		p.Missing, p.SourceResponds = p.scope.missing(), p.scope.isSourceResponding()
@@ -226,6 +220,11 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	case !p.scope.needsSource():
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
+			return p, err
+		}
+	}
+	if raising := p.scope.toRaise(r, r.Topics.here(p.scope.status)); len(raising) > 0 && len(p.Obstacles) == 0 {
+		if p.Raised, err = l.planRaiseToStarts(ctx, raising); err != nil {
 			return p, err
 		}
 	}
@@ -553,8 +552,7 @@ func (l Link) submitPromotion(ctx context.Context, r Promotion, p *PromotionPlan
 }
 
 // awaitWritable waits until all leaders of the promoted topics accept writes, because clients do not retry a write
-// that a mirror has refused. After a forced promotion, it also raises committed offsets that are below the log
-// start offsets.
+// that a mirror has refused. It then raises committed offsets that are below the log start offsets.
 func (l Link) awaitWritable(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	var promoted []mirrorcall.Topic
 	var all leaderStatuses
@@ -586,10 +584,10 @@ func (l Link) awaitWritable(ctx context.Context, r Promotion, p *PromotionPlan) 
 			p.Held = append(p.Held, t.Name)
 		}
 	}
-	forced := slices.DeleteFunc(promoted, func(t mirrorcall.Topic) bool { return t.Phase != forcedPhase })
+	raising := p.scope.toRaise(r, promoted)
 	// Raise the offsets even while a partition is down, because the consumers of the other partitions may start.
-	if err == nil && len(forced) > 0 {
-		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
+	if err == nil && len(raising) > 0 {
+		if p.Raised, err = l.belowStarts(ctx, raising, all); err == nil {
 			err = l.raiseOffsets(ctx, p.Raised, false)
 			p.Raised = slices.DeleteFunc(p.Raised, GroupMigration.hasChosenPositions)
 		}

@@ -20,15 +20,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// forcedTopics returns the topics that this run or an earlier run promotes by force. In these topics, committed
-// offsets are raised to the log start offsets.
-func (r Promotion) forcedTopics(status mirrorcall.Status) []mirrorcall.Topic {
-	return slices.DeleteFunc(r.Topics.here(status), func(t mirrorcall.Topic) bool {
-		return t.Phase != forcedPhase && !(r.Force && t.IsCopying())
+// toRaise returns the topics in which committed offsets are raised to the log start offsets after the promotion: those of a
+// standby or a forced promotion, whose groups are not migrated. A run with nothing else to do completes an interrupted one.
+func (s promotionScope) toRaise(r Promotion, topics []mirrorcall.Topic) []mirrorcall.Topic {
+	due, isRepeated := topicSetOf(s.topics), !s.needsSource()
+	return slices.DeleteFunc(topics, func(t mirrorcall.Topic) bool {
+		isForced := t.Phase == forcedPhase || r.Force && t.IsCopying()
+		return isClosed(t) || !isForced && !isRepeated && due[t.Name].Phase != standbyPhase
 	})
 }
 
-// planRaiseToStarts plans which committed offsets a forced promotion raises to the log start offsets. It fails only
+// planRaiseToStarts plans which committed offsets a promotion raises to the log start offsets. It fails only
 // if the user may not read the offsets. A broker that is down must not block a failover, and belowStarts tries
 // again and reports it.
 func (l Link) planRaiseToStarts(ctx context.Context, topics []mirrorcall.Topic) ([]GroupMigration, error) {
@@ -118,7 +120,7 @@ func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, erro
 	return kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, slices.Sorted(maps.Keys(active))...), nil
 }
 
-// mayReadOffsets returns an error if the user could promote by force but could not read the groups' offsets
+// mayReadOffsets returns an error if the user could promote but could not read the groups' offsets
 // afterwards with fetchGroupOffsets.
 func (l Link) mayReadOffsets(ctx context.Context) error {
 	// With the broker secret, the command would see no groups and wrongly conclude that no offset needs raising.
@@ -143,7 +145,7 @@ func (l Link) mayReadOffsets(ctx context.Context) error {
 }
 
 func needsLogin(why string) error {
-	return failure.WithFix(errors.New("a forced promotion has to read the offsets of groups, and "+why),
+	return failure.WithFix(errors.New("the promotion has to read the offsets of groups, and "+why),
 		"Nothing was changed. Log in (-F FILE or --profile) as a user with ALTER and DESCRIBE on the cluster, and DESCRIBE on all\n"+
 			"groups and topics. The broker's secret can make such a user:\n"+
 			"  `holdfast user create NAME --ask-password`\n"+

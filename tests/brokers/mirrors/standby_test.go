@@ -1,6 +1,7 @@
 package mirrors_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -8,6 +9,9 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/resume"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )
@@ -48,6 +52,38 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 			t.Error("the pattern has outlived the promotion")
 		}
 	})
+}
+
+// The plan names the offset. If the command is interrupted after the topics were promoted, a second run raises it.
+func TestStandby_APlannedPromotionRaisesAnOffsetBelowTheStart(t *testing.T) {
+	for _, wasInterrupted := range []bool{false, true} {
+		brokertest.Bubble(t, func(t *testing.T) {
+			s := fixture.StartSites(t, 1, 1)
+			s.Topic("orders", 1)
+			s.Write("orders", 0, 10)
+			s.Source.SeekGroup("billing", "orders", 3)
+			s.Call(mirrorcall.Call{Kind: mirrorcall.SetStandby, Pattern: ".*"})
+			s.AwaitRounds()
+			s.Source.MustTrim("orders", 6)
+			s.AwaitRounds()
+			s.AwaitProgress("orders", "follows the start", func(p mirrorcall.Progress) bool { return p.Start == 6 })
+			if wasInterrupted {
+				topics := []mirrorcall.PromotedTopic{{ID: s.MirrorOf("orders").ID, Ends: []kafka.Offset{10}}}
+				if err := s.Promote(mirrorcall.Promotion{All: true, Topics: topics}); err != nil {
+					t.Fatalf("promote the topics: %v", err)
+				}
+			}
+			s.WantPosition("billing", "orders", 3)
+			want := []cutover.Change{{Kind: resume.Raised, Topic: "orders", From: 3, To: 6}}
+			if p := s.Plan(cutover.Promotion{}); len(p.Raised) != 1 || !slices.Equal(p.Raised[0].Changes, want) {
+				t.Errorf("interrupted = %v: the plan raises %+v, want %v", wasInterrupted, p.Raised, want)
+			}
+			if err := promoteBy(cutover.Promotion{})(t.Context(), s.Link()); err != nil {
+				t.Fatalf("interrupted = %v: promote: %v", wasInterrupted, err)
+			}
+			s.WantPosition("billing", "orders", 6)
+		})
+	}
 }
 
 // An application has consumed and deleted its input, and its output waits after an open transaction. The standby
