@@ -158,6 +158,10 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 			records = "at least " + records
 		}
 		x.Summary = "The group has no members, with " + records + " left to read"
+		if g.has(func(p PartitionLag) bool { return p.Lag > 0 && g.hasOutsideReader(p) }) {
+			x.Summary += " in " + partitions
+			x.observe("The lag of the other partitions is not counted, because a reset or a consumer that uses assign() has advanced them.")
+		}
 		x.observeUnowned(g, c)
 	case OpenTransaction:
 		x.Summary = "An open transaction holds back " + records

@@ -77,3 +77,14 @@ func TestCauses_AResetIsNoSlowConsumer(t *testing.T) {
 		}
 	}
 }
+
+// A promotion has raised the offset of partition 1, which the coordinator cannot tell from a consumer's commit.
+func TestCauses_NoMembersSaysWhichLagItCounts(t *testing.T) {
+	g := stableGroup(at(0, 90, unowned))
+	g.Members, g.State = nil, "Empty"
+	g.Offsets = append(g.Offsets, at(1, 10, unowned, moving))
+	const want = "10 records left to read in 1 partition"
+	if cause, text := explained(g); cause != "no members" || !strings.Contains(text, want) || !strings.Contains(text, "not counted") {
+		t.Errorf("%q: %s; want no members, with %q, and that the other lag is not counted", cause, text, want)
+	}
+}
