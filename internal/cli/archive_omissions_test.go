@@ -58,7 +58,7 @@ func TestArchive_RestoresTheOffsetsOfADeletedGroup(t *testing.T) {
 	if x, _ := got.Lookup("orders", 0); err != nil || len(got) != 1 || x.At != 4 || x.Metadata != "note" {
 		t.Errorf("%+v, %v", got, err)
 	}
-	wantJSON(t, a.archive("restore --group workers -y -O json").want(t, 0, `"to": 7`))
+	wantJSON(t, a.archive("restore --group workers -y -O json").want(t, 0, `"to": 7`, `"skipped": 0`))
 	a.run("group describe workers -O jsonl").want(t, 0, `"type":"share"`, `"committed":7`)
 }
 
@@ -95,12 +95,35 @@ func TestArchive_AGroupRestoreBeginsAtTheStartOfAnAddedPartition(t *testing.T) {
 	a.run("topic trim orders -p 1 -o 3 -y").want(t, 0)
 	a.run("group seek billing --topic orders -p 2 --to 7 --yes").want(t, 0)
 
-	a.archive("restore --group billing -y").want(t, 11, "in 2 partitions.", "keeps its current offsets")
+	a.archive("restore --group billing -y").want(t, 11, "in 1 partition.", "log start in 1 partition", "keeps its current offsets")
 	got, err := a.Admin.FetchOffsets(t.Context(), "billing")
 	for partition, want := range []int64{4, 3, 7} {
 		if x, has := got.Lookup("orders", int32(partition)); err != nil || !has || x.At != want {
 			t.Errorf("offset in orders-%d = %+v, %v, want %d", partition, x, err, want)
 		}
+	}
+}
+
+// The point notes that the group would begin at the log start in both topics, but only in the recreated one is that an offset.
+func TestArchive_AGroupRestoreKeepsAnOffsetInAnAddedPartitionButNotInARecreatedTopic(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create again -p 1").want(t, 0)
+	a.run("group seek billing --topic orders --topic again --to end --yes").want(t, 0)
+	a.run("topic add-partitions orders -n 1").want(t, 0)
+	a.run("topic delete again -y").want(t, 0)
+	a.run("topic create again -p 1").want(t, 0)
+	a.produce("orders -p 1", numbered(0, 10)).want(t, 0)
+	a.produce("again", numbered(0, 10)).want(t, 0)
+	point := a.point()
+	a.run("group seek billing --topic orders --topic again --to 7 --yes").want(t, 0)
+
+	a.archive("restore --group billing -y --point "+point.Point).want(t, 11, "1 partition of orders, so the group keeps its current offsets")
+	got, err := a.Admin.FetchOffsets(t.Context(), "billing")
+	added, _ := got.Lookup("orders", 1)
+	recreated, _ := got.Lookup("again", 0)
+	if err != nil || added.At != 7 || recreated.At != 0 {
+		t.Errorf("offsets in orders-1 and again-0 = %d and %d, %v, want 7 and 0", added.At, recreated.At, err)
 	}
 }
 

@@ -33,6 +33,8 @@ type groupResult struct {
 	Resets []offsetRow `json:"resets"`
 	// keepsOffsets is true if the group keeps committed offsets that the restore point does not have.
 	keepsOffsets bool
+	// atStart counts the partitions in which neither the restore point nor the group has an offset within the log.
+	atStart int
 }
 
 // offsetRow is the change of a group's committed offset in one partition.
@@ -105,8 +107,13 @@ func (o *restoreRun) commitOffsets(ctx context.Context, c restore.Cluster, found
 		}
 	}
 	err = o.Show(result, func(p *page, _ bool) {
-		if failed == nil {
-			p.Line("Group %s has its offsets of point %s in %s.", o.group, found.Point.Point, units.Plural(len(reset.Steps), "partition"))
+		if failed != nil {
+			return
+		}
+		restored := units.Plural(len(reset.Steps)-result.atStart, "partition")
+		p.Line("Group %s has its offsets of point %s in %s.", o.group, found.Point.Point, restored)
+		if result.atStart > 0 {
+			p.Line("It begins at the log start in %s where the point has no offset.", units.Plural(result.atStart, "partition"))
 		}
 	})
 	if err = display.CmpOr(failed, err); err != nil {
@@ -148,12 +155,23 @@ func (r *groupResult) warnOfKeptOffsets(current, restored plan.Offsets) {
 	}
 }
 
+// savedOffsets returns the offsets of the restore point, without the log starts that it implies in added partitions. Those
+// are missing offsets. In a recreated topic, where the group has no other offset, they count as committed.
+func (r *groupResult) savedOffsets() []mirrorsource.Commit {
+	hasCommitted := map[string]bool{}
+	for _, x := range r.GroupOffsets {
+		hasCommitted[x.Topic] = hasCommitted[x.Topic] || !x.Unstarted
+	}
+	return slices.DeleteFunc(slices.Clone(r.GroupOffsets), func(x mirrorsource.Commit) bool { return x.Unstarted && hasCommitted[x.Topic] })
+}
+
 // planReset plans the reset of the group to the offsets of the restore point, and fills in r.Resets.
 func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset plan.OffsetReset, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.RequestTimeout)
 	defer cancel()
 	wanted, saved, isShare := plan.Offsets{}, map[string]map[int32]mirrorsource.Commit{}, false
-	for _, x := range r.GroupOffsets {
+	commits := r.savedOffsets()
+	for _, x := range commits {
 		display.Put(saved, x.Topic, int32(x.Partition), x)
 		isShare = x.Share
 	}
@@ -176,7 +194,7 @@ func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset pl
 		return reset, err
 	}
 	current := plan.Shifted(state.Committed, 0)
-	for _, x := range resume.WithMissing(r.GroupOffsets, func(topic string) int { return len(starts[topic]) }) {
+	for _, x := range resume.WithMissing(commits, func(topic string) int { return len(starts[topic]) }) {
 		number := int32(x.Partition)
 		// The broker has compared the logs, and PlanReset knows their ends.
 		f := resume.Facts{Offset: x.Offset, Current: resume.None, Start: kafka.Offset(starts[x.Topic][number]), End: resume.Unbounded,
@@ -193,6 +211,12 @@ func (r *groupResult) planReset(ctx context.Context, adm *kadm.Client) (reset pl
 	for i, s := range reset.Steps {
 		x, isSaved := saved[s.Topic][s.Partition]
 		reset.Steps[i].Metadata = x.Metadata
+		if !isSaved {
+			r.atStart++
+		}
+		if s.From < 0 { // The group has no position, so the restore takes it past no record that it has yet to read.
+			s.Skipped = 0
+		}
 		r.Resets = append(r.Resets, offsetRow{Topic: s.Topic, Partition: s.Partition, From: s.From, To: s.To, Again: s.Again,
 			Skipped: s.Skipped})
 		if isSaved && s.To != int64(x.Offset) && len(r.Warnings) < archivecall.ItemsMax {

@@ -183,7 +183,7 @@ type Commit struct {
 	// Share is true if Offset is the start offset of a share group. Records above it that were already acknowledged
 	// are delivered again after a migration.
 	Share bool `json:"share,omitzero"`
-	// Unstarted is true if a standby's source has no such offset. Offset is then the log start offset.
+	// Unstarted is true if a standby's source or a restore point has no such offset. Offset then stands for the log start.
 	Unstarted bool `json:"unstarted,omitzero"`
 }
 

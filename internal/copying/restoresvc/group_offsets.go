@@ -33,7 +33,7 @@ func (s *Service) planGroupOffsets(ctx context.Context, call archivecall.Call) (
 		here := p.image.Served().TopicByName(t.Name)
 		if here != nil && hasSameRecords(here, t) {
 			p.GroupOffsets = append(p.GroupOffsets, mirrorsource.Commit{Topic: t.Name, Partition: c.Partition,
-				Offset: p.sharedOffset(here, c), Metadata: c.Metadata, Share: c.Share})
+				Offset: p.sharedOffset(here, c), Metadata: c.Metadata, Share: c.Share, Unstarted: c.Unstarted})
 			continue
 		}
 		if t.Deleted {
