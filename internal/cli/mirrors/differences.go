@@ -45,7 +45,7 @@ func writeFailbackWindow(p *page, w cutover.FailbackWindow, wide bool) {
 		p.Line("Failback ends when %s: %s", x.Text, listText(x.Topics, wide))
 	}
 	for _, x := range w.Ended {
-		p.Line("Failback has ended, because %s: %s", x.Text, listText(x.Topics, wide))
+		p.Line("Failback is no longer possible, because %s: %s", x.Text, listText(x.Topics, wide))
 	}
 	if len(w.Unknown) > 0 {
 		p.Line("It is not known whether these can still fail back, because a leader has not answered: %s", listText(w.Unknown, wide))
