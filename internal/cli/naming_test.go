@@ -78,6 +78,7 @@ func TestNaming_AFileForStagingNeverDeletesInProduction(t *testing.T) {
 	for _, empty := range []string{"--brokers=", "--command-config=", "--profile="} {
 		c.run("topic delete orders --yes "+empty).want(t, 2, "is empty")
 	}
+	c.run("topic delete orders --yes -F $DIR/staging.json -F "+properties(t, "client.id=cleanup")).want(t, 2, "only once")
 	c.run("topic delete orders --yes -F $DIR/staging.json").want(t, 0, "$STAGING")
 	c.run("topic describe orders -b $STAGING").want(t, 1)
 	c.run("topic list").want(t, 0, "orders")

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -19,6 +20,20 @@ const (
 	// oldBrokersKey is librdkafka's other name for brokersKey. Java ignores it, so it counts only if brokersKey is absent.
 	oldBrokersKey = "metadata.broker.list"
 )
+
+// fileFlag is the value of -F. It refuses a second file, which would replace the first one and its brokers.
+type fileFlag struct{ name *string }
+
+func (f fileFlag) String() string { return *f.name }
+func (f fileFlag) Type() string   { return "string" }
+
+func (f fileFlag) Set(name string) error {
+	if *f.name != "" && *f.name != name {
+		return errors.New("give -F only once; put all properties into one file, or add some with -X")
+	}
+	*f.name = name
+	return nil
+}
 
 // clientFile is the content of a file of client properties. The file may be shared with other applications, so it may
 // have properties that have no effect here.
@@ -147,10 +162,13 @@ var (
 	nonLetters = regexp.MustCompile(`[^a-z]`)
 	// brokersName matches the letters of keys such as spring.kafka.bootstrap-servers and KAFKA_BROKERS, but not those of
 	// broker.address.family.
-	brokersName = regexp.MustCompile(`bootstrap(server|broker|url)|brokerlist|(bootstrap|brokers?|servers)$`)
+	brokersName = regexp.MustCompile(`bootstrap(server|broker|url)|brokerlist|(bootstrap|brokers?|servers)$|^host$`)
 	// brokerAddress matches HOST:PORT as a word of a value. The address in an HTTP URL is no word by itself.
 	brokerAddress = regexp.MustCompile(`(?i)(^|[\s,;="'\[])((plaintext|ssl|sasl_\w+|kafka)://)?` +
 		`([\w.-]*[a-z.][\w.-]*|\[[0-9a-f:]+\]):\d{2,5}($|[\s,;"'\]])`)
+	// bareAddress matches a line that begins with HOST:PORT. The parser reads batch.size=16384 alike, so the host must be
+	// an IP address or localhost, or else the port must be one of Kafka's usual ones.
+	bareAddress = regexp.MustCompile(`^(\d+(\.\d+){3}|localhost):\d|^[\w.-]+:\d?909\d\b`)
 	// brokerEntry matches one entry of a list of brokers. It is lenient, because addressOf checks the protocol and the port.
 	brokerEntry  = regexp.MustCompile(`^(\w+://)?([\pL\d_.:%-]+|\[\w*:\w*:[\w:.%]*\](:\d+)?)$`)
 	propertyName = regexp.MustCompile(`^[a-z]+([_-][a-z]+)*(\.[a-z]+([_-][a-z]+)*)+$`)
@@ -195,7 +213,7 @@ func doubtAboutBrokers(settings []config.Setting) string {
 }
 
 // looksLikeBrokers reports whether a property may be meant as a list of brokers. The key of that list can also be inside a
-// value: in nested JSON, or if the line before ends with a backslash.
+// value: in nested JSON, or if the line before ends with a backslash. A line with only HOST:PORT is parsed as a key and a value.
 func looksLikeBrokers(s config.Setting) bool {
 	letters := func(text string) string { return nonLetters.ReplaceAllString(strings.ToLower(text), "") }
 	switch {
@@ -204,7 +222,7 @@ func looksLikeBrokers(s config.Setting) bool {
 	case hasEffect(s.Key) || isSecurityOption(s.Key):
 		return false
 	}
-	return brokersName.MatchString(letters(s.Key)) || brokerAddress.MatchString(s.Value)
+	return brokersName.MatchString(letters(s.Key)) || brokerAddress.MatchString(s.Value) || bareAddress.MatchString(s.Key+":"+s.Value)
 }
 
 // UnknownPropertyName names a property that has no effect, for a message. A password on a line of its own is parsed as a

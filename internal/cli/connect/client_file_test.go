@@ -53,7 +53,6 @@ var clientFiles = map[string]string{
 	"# bootstrap.servers=staging:9092": noEffect,
 	"{}":                               noEffect,
 	"batch.size=100000\n":              noEffect,
-	"staging:9092\n":                   noEffect,
 
 	"client.id=me\nspring.kafka.bootstrap-servers=staging\n":               "line 2 " + looksLike,
 	"client.id=me\nbootstrap.server=staging\n":                             looksLike,
@@ -66,6 +65,9 @@ var clientFiles = map[string]string{
 	"{\"client.id\": \"me\",\n\"kafka\": {\"seeds\": [\"staging:9092\"]}}": "line 2 " + looksLike,
 
 	"client.id=me\\\nmetadata.broker.list=staging:9092\n": looksLike,
+	"staging:9092\nclient.id=me\n":                        "line 1 " + looksLike,
+	"client.id=me\n10.0.0.1:9092,10.0.0.2:9092\n":         "line 2 " + looksLike,
+	"client.id=me\nhost=staging\nport=9092\n":             "line 2 " + looksLike,
 	"client.id: me\nkafka:\n  brokers:\n    - staging\n":  "line 3 " + looksLike,
 
 	"bootstrap.servers=old:9092\nacks=all\nbootstrap.servers=a:9092\n":             "a:9092",
