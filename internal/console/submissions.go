@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+
+	"holdfast/internal/protocol/kafka"
 )
 
 const (
@@ -42,6 +44,8 @@ func (c *Console) withFormIDs(page template.HTML) template.HTML {
 // second submit of the same form can get it too. Other requests may read it after `done` is closed.
 type submission struct {
 	key       digest // key is zero unless the submission is in the console's table.
+	user      kafka.Principal
+	token     string // token is the session token of the request, if it has one.
 	done      chan struct{}
 	header    http.Header
 	status    int
@@ -116,7 +120,7 @@ func (t *submissions) finish(s *submission) {
 // covers all values of the form, because a browser's Back button can show a form again with its old id, for other input.
 func newSubmissionHash(q *http.Request) hash.Hash {
 	h := sha256.New()
-	fmt.Fprintf(h, "%q %q ", tokenOf(q), q.URL.RequestURI())
+	fmt.Fprintf(h, "%q ", q.URL.RequestURI())
 	return h
 }
 
@@ -124,6 +128,7 @@ func newSubmissionHash(q *http.Request) hash.Hash {
 func (r *Request) submit(serve func()) {
 	w := r.w
 	r.submission, r.formHash = newSubmission(), newSubmissionHash(r.Request)
+	r.submission.user, r.submission.token = r.User, tokenOf(r.Request)
 	r.w, r.Body = r.submission, io.NopCloser(io.TeeReader(r.Body, r.formHash))
 	func() {
 		defer r.console.submissions.finish(r.submission)
@@ -132,15 +137,15 @@ func (r *Request) submit(serve func()) {
 	r.console.respond(w, r.Request, cmp.Or(r.firstSubmission, r.submission))
 }
 
-// isSecondSubmit reports whether the same form was submitted before with the same values, and then waits for the
-// response to that submit. The form must have been parsed. A request without a form id, as from a script, is never a
+// isSecondSubmit reports whether the user has submitted the same form before with the same values, and then waits for
+// the response. The form must have been parsed. A request without a form id, as from a script, is never a
 // second submit.
 func (r *Request) isSecondSubmit() (bool, error) {
 	if r.submission == nil || !r.PostForm.Has(formIDField) {
 		return false, nil
 	}
 	first := r.console.submissions.claim(digest(r.formHash.Sum(nil)), r.submission)
-	if first == nil {
+	if first == nil || first.user != r.User {
 		return false, nil
 	}
 	if err := r.console.await(first); err != nil {
@@ -166,6 +171,10 @@ func (c *Console) respondAsBefore(w http.ResponseWriter, q *http.Request) bool {
 	first := c.submissions.find(digest(h.Sum(nil)))
 	if first == nil {
 		return false
+	}
+	if first.token != tokenOf(q) { // Only the first submit's session may see its response without a login.
+		c.showLogin(w, q, http.StatusForbidden, "/", "This form was submitted before. Log in to check whether the change was made.")
+		return true
 	}
 	if err := c.await(first); err != nil {
 		p := Explain(err)

@@ -117,6 +117,16 @@ func TestSubmissions_AFormActsOnce(t *testing.T) {
 		}
 	})
 
+	t.Run("a form acts once across logins", func(t *testing.T) {
+		p.runs.Store(0)
+		ann := c.Login("ann")
+		form := ann.Get("/count")
+		expect(t, ann.Confirm(form), http.StatusOK, "Run 1.")
+		ann.Post("/logout", nil)
+		expect(t, ann.Confirm(form), http.StatusForbidden, "This form was submitted before")
+		expect(t, c.Login("ann").Confirm(form), http.StatusOK, "Run 1.")
+	})
+
 	t.Run("a change that ends the session is reported as made", func(t *testing.T) {
 		plan := b.Get("/change/user-password?user=root")
 		for range 2 {
