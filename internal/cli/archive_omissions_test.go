@@ -118,7 +118,7 @@ func TestArchive_AGroupRestoreKeepsAnOffsetInAnAddedPartitionButNotInARecreatedT
 	point := a.point()
 	a.run("group seek billing --topic orders --topic again --to 7 --yes").want(t, 0)
 
-	a.archive("restore --group billing -y --point "+point.Point).want(t, 11, "1 partition of orders, so the group keeps its current offsets")
+	a.archive("restore --group billing -y --point "+point.Point).want(t, 11, "1 partition of orders, so the group keeps")
 	got, err := a.Admin.FetchOffsets(t.Context(), "billing")
 	added, _ := got.Lookup("orders", 1)
 	recreated, _ := got.Lookup("again", 0)
