@@ -48,7 +48,7 @@ func (a *app) initCommand() *cobra.Command {
 			return d.create(func() error { return a.writeCluster(&d, all, companyCA) })
 		})}
 	d.flag(cmd)
-	cmd.Flags().StringVar(&companyCA, "ca", "", "file with your own CA's certificates, up to its root; that CA then issues the brokers' ones")
+	cmd.Flags().StringVar(&companyCA, "ca", "", "file with the chain of your own CA, which then issues the brokers' certificates")
 	return cmd
 }
 
