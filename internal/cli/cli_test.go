@@ -321,7 +321,7 @@ func TestTopic_LifeOfOne(t *testing.T) {
 	hf(t, "", b("topic", "trim", "t", "-p", "1", "-o", "2", "--yes")...).want(t, 0, "t/1: trimmed (begins at 2)")
 	hf(t, "", b("consume", "t", "-o", ":end", "-f", `%p %o %v\n`)...).want(t, 0, "1 2 three\n")
 	hf(t, "", b("topic", "add-partitions", "t", "-n", "1", "--dry-run")...).want(t, 0, "t: would-alter (partitions: 4 -> 5)")
-	hf(t, "", b("topic", "delete", "t", "--dry-run")...).want(t, 0, "4 partitions, at most 1 records")
+	hf(t, "", b("topic", "delete", "t", "--dry-run")...).want(t, 0, "4 partitions, at most 1 record)")
 	c := newCall("no\n")
 	c.inTTY = true
 	if code := c.run(t, b("topic", "delete", "t")...); code != 1 || !strings.Contains(c.err.String(), "nothing was changed") {

@@ -45,7 +45,7 @@ func TestTopicApply_ChangesWhatDiffers(t *testing.T) {
 
 	// One topic that cannot be so keeps the others from being changed.
 	apply("- name: other\n- name: t\n  partitions: 2\n").want(t, 1, "t: it has 5 partitions, and the file says 2: the number of partitions cannot be reduced", "nothing was changed")
-	apply("- name: other\n- name: t\n  replicas: 2\n").want(t, 1, "2 replicas, but the cluster has only 1 brokers")
+	apply("- name: other\n- name: t\n  replicas: 2\n").want(t, 1, "2 replicas, but the cluster has only 1 broker that runs")
 	apply("- name: other\n- name: more\n  replicas: 2\n").want(t, 1, "INVALID_REPLICATION_FACTOR", "nothing was changed")
 	if r := hf(t, "", "topic", "list", "-b", addr); strings.Contains(r.out, "other") {
 		t.Errorf("a topic was made: %s", r.out)

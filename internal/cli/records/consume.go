@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 )
 
 type consumeOptions struct {
@@ -420,7 +421,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 func (c *consuming) checkPartitions(t kadm.TopicDetail) error {
 	for _, p := range c.o.partitions {
 		if _, ok := t.Partitions[p]; !ok {
-			return failure.Usagef("-p %d: topic %s has %d partitions", p, t.Topic, len(t.Partitions))
+			return failure.Usagef("-p %d: topic %s has %s", p, t.Topic, units.Plural(len(t.Partitions), "partition"))
 		}
 	}
 	return nil

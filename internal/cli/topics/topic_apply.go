@@ -22,6 +22,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/units"
 )
 
 const topicApplyLong = `The command creates missing topics, and changes settings, partition counts and replication factors.
@@ -353,7 +354,8 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
 			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
 		case !spread.canResize(has, int(w.Replicas)):
-			err = fmt.Errorf("the file says %d replicas, but the cluster has only %d brokers that run", w.Replicas, len(brokers))
+			err = fmt.Errorf("the file says %d replicas, but the cluster has only %s", w.Replicas,
+				units.PluralAs(len(brokers), "broker that runs", "brokers that run"))
 		default:
 			t.steps = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}

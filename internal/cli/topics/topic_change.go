@@ -304,7 +304,7 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)", s.Partition, s.Target)
 		}
 		r := topicResult{Topic: topic, Partition: &s.Partition, Result: "would-trim",
-			Detail: fmt.Sprintf("offsets %d to %d, %s %d records", s.Start, s.Target, about(t.AtMost), s.Records())}
+			Detail: fmt.Sprintf("offsets %d to %d, %s %s", s.Start, s.Target, about(t.AtMost), units.Plural(s.Records(), "record"))}
 		if s.Records() == 0 {
 			r.Result, r.Detail = "nothing-to-do", fmt.Sprintf("already starts at %d", s.Start)
 		}

@@ -49,7 +49,8 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 			continue
 		}
 		if !spread.canResize(t, o.replicas) {
-			return failure.Usagef("--replicas %d: the cluster has only %d brokers that run", o.replicas, len(brokers))
+			return failure.Usagef("--replicas %d: the cluster has only %s", o.replicas,
+				units.PluralAs(len(brokers), "broker that runs", "brokers that run"))
 		}
 		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: "every partition has " + units.Plural(o.replicas, "replica")}
 		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {

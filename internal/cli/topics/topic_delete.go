@@ -102,9 +102,9 @@ const whyNoneKept = config.DeletedKeptForKey + " is 0, or the upgrade of the clu
 // wouldDelete returns a "would-delete" result that describes each topic's contents.
 func wouldDelete(deletions []plan.TopicDeletion) (list []topicResult) {
 	for _, d := range deletions {
-		detail := fmt.Sprintf("%d partitions, %s %d records", d.Partitions, about(d.AtMost), d.Records)
+		detail := fmt.Sprintf("%s, %s %s", units.Plural(d.Partitions, "partition"), about(d.AtMost), units.Plural(d.Records, "record"))
 		if d.Uncounted > 0 {
-			detail += fmt.Sprintf(", and those of %d partitions that no broker serves now", d.Uncounted)
+			detail += fmt.Sprintf(", and those of %s that no broker serves now", units.Plural(d.Uncounted, "partition"))
 		}
 		if len(d.Named) > 0 {
 			detail += "; also those that wait for " + plan.GroupsText(d.Named)

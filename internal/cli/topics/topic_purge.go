@@ -63,7 +63,7 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 			inStore = ", and with evicted records in the store,"
 		}
 		list[i] = topicResult{Topic: t.Topic, ID: t.ID, Result: "would-purge",
-			Detail: fmt.Sprintf("%d partitions, %s, deleted at %s", t.Partitions, keptSizeText(t.Bytes, t.ID, tiered),
+			Detail: fmt.Sprintf("%s, %s, deleted at %s", units.Plural(t.Partitions, "partition"), keptSizeText(t.Bytes, t.ID, tiered),
 				timeText(t.DeletedAt))}
 	}
 	if o.dryRun {

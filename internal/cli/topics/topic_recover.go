@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -137,7 +138,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	d, ok := details[topic].Partitions[o.partition]
 	switch {
 	case !ok:
-		return failure.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
+		return failure.Usagef("-p %d: topic %s has %s", o.partition, topic, units.Plural(len(details[topic].Partitions), "partition"))
 	case d.Leader >= 0:
 		return a.goOnWithout(ctx, adm, details[topic], o, d.Leader)
 	case len(o.without) > 0:

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -144,7 +145,7 @@ func (q TrimRequest) steps(ctx context.Context, cl *kgo.Client, topic kadm.Topic
 		steps = append(steps, step)
 	}
 	if len(steps) == 0 {
-		return nil, failure.Usagef("-p: topic %s has %d partitions", q.Topic, len(topic.Partitions))
+		return nil, failure.Usagef("-p: topic %s has %s", q.Topic, units.Plural(len(topic.Partitions), "partition"))
 	}
 	return steps, nil
 }
