@@ -14,6 +14,9 @@
 //     its own clients and cache. The exception is the traffic history of package overview, which all users who may
 //     describe the cluster share.
 //   - The console only queries the cluster on behalf of an HTTP request, and closes a userState that is idle.
+//   - Every client command in a code or pre element without attributes gets -b, although the pages do not know the
+//     address. A user's text in such an element needs a class. The functions prose and advice mark up the commands
+//     in a message.
 //   - Every URL that a browser receives is below admin.console.path, although the pages do not know that prefix.
 //
 // # Locks
@@ -39,6 +42,7 @@
 //	permissions.go   what the user may do, for pages that ask before they act
 //	offers.go        hiding the links that would lead to a refusal
 //	page.go          rendering a page into the layout of frame.html
+//	commands.go      adding -b to the commands that pages show
 //	submissions.go   the ids of forms, and the responses that a second submit gets
 //	notices.go       one-time messages shown after a form was submitted
 //	refresh.go       how often live pages are refreshed

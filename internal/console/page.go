@@ -106,13 +106,13 @@ func (r *Request) Render(p Page) error {
 	return nil
 }
 
-// executeTemplate renders the named template of the request's PageSet to HTML.
+// executeTemplate renders the named template of the request's PageSet to HTML, whose commands name this cluster.
 func (r *Request) executeTemplate(name string, data any) (template.HTML, error) {
 	var out strings.Builder
 	if err := r.templates.ExecuteTemplate(&out, name, data); err != nil {
 		return "", &httpError{http.StatusInternalServerError, "the console has a fault: " + err.Error()}
 	}
-	return template.HTML(out.String()), nil
+	return template.HTML(withBrokers(out.String(), clientAddress(r.console.o.Config, r.entry.Address))), nil
 }
 
 // navigation returns the sidebar entries and the breadcrumbs for a page.

@@ -21,7 +21,6 @@ type backupsPage struct {
 	Backlog  int64
 	MayList  bool                        // MayList is true if the user may list the restore points.
 	Restores []archivecall.RestoreStatus // Restores lists the restores of this cluster, newest first.
-	Here     string                      // Here is the -b flag that points a suggested command at this cluster.
 }
 
 func showBackups(r *console.Request) error {
@@ -29,7 +28,7 @@ func showBackups(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := backupsPage{response: got, Here: bootstrapFlag(r), MayList: r.Allows(access.Alter, access.Cluster, console.AnyName)}
+	page := backupsPage{response: got, MayList: r.Allows(access.Alter, access.Cluster, console.AnyName)}
 	if s := got.Value; s != nil {
 		page.Problems, page.Restores = archivestatus.Findings(*s), slices.Clone(s.Restores)
 		slices.Reverse(page.Restores)

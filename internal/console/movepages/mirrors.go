@@ -1,16 +1,12 @@
 package movepages
 
 import (
-	"net"
-	"strconv"
-	"strings"
 	"time"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrorstatus"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/report"
 )
 
@@ -23,25 +19,6 @@ type mirrorsPage struct {
 	Links  []mirrorstatus.Link
 	Topics []mirror
 	Pager  console.Pager
-	Here   string // Here is the -b flag that points a suggested command at this cluster.
-}
-
-// Aimed returns the suggested `fix` with this cluster's bootstrap addresses added to its commands.
-func (p mirrorsPage) Aimed(fix string) string { return mirrorstatus.WithTargetFlags(fix, p.Here) }
-
-// addressesShown is how many bootstrap addresses a suggested command lists. Three are enough to find a live broker.
-const addressesShown = 3
-
-func bootstrapFlag(r *console.Request) string {
-	brokers, err := r.Brokers()
-	if err != nil || len(brokers) == 0 {
-		return "-b ADDRESS"
-	}
-	var addresses []string
-	for _, b := range brokers[:min(len(brokers), addressesShown)] {
-		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
-	}
-	return "-b " + shell.Word(strings.Join(addresses, ","))
 }
 
 type mirror struct {
@@ -54,7 +31,7 @@ func showMirrors(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := mirrorsPage{response: got, Here: bootstrapFlag(r)}
+	page := mirrorsPage{response: got}
 	if got.Value != nil {
 		page.Links = mirrorstatus.All(*got.Value)
 	}

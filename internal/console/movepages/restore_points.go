@@ -28,7 +28,6 @@ type pointsPage struct {
 	Newest  []pointRow // Newest lists the page's restore points, newest first.
 	IsFirst bool
 	Older   string // Older is the URL of the next page, with older restore points.
-	Here    string
 }
 
 type pointRow struct {
@@ -60,7 +59,7 @@ func showPoints(r *console.Request) error {
 	if err != nil && objects.CauseOf(err) != objects.NoSettings { // If no object store is configured, show an empty list.
 		return err
 	}
-	page := pointsPage{Reply: list, IsFirst: before == "", Here: bootstrapFlag(r)}
+	page := pointsPage{Reply: list, IsFirst: before == ""}
 	ago := func(at kafka.Timestamp) string {
 		return units.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
 	}

@@ -21,7 +21,10 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-const root = consoletest.Root
+const (
+	root    = consoletest.Root
+	records = "/topics/orders/records"
+)
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -88,6 +91,8 @@ type crawler struct {
 	mux    *http.ServeMux
 	seen   map[string]bool
 	visits map[string]int // visit counts by route pattern
+	// check, if not nil, gets the HTML of each page.
+	check func(address, page string)
 }
 
 // attribute matches a URL in any HTML attribute, so that the test also notices new ways of linking.
@@ -127,6 +132,9 @@ func (c *crawler) visit(address string) {
 var tag = regexp.MustCompile(`<[^>]*>`)
 
 func (c *crawler) follow(from, page string) {
+	if c.check != nil {
+		c.check(from, page)
+	}
 	for _, m := range attribute.FindAllStringSubmatch(strings.Join(tag.FindAllString(page, -1), ""), -1) {
 		switch address := html.UnescapeString(m[2]); {
 		case m[1] == "value": // a form field's value, such as "next", is not a link
@@ -158,6 +166,30 @@ func (c *crawler) rowsOf(address string) (page string) {
 	return page
 }
 
+func newCrawler(t *testing.T, b *consoletest.Browser) *crawler {
+	crawl := &crawler{t: t, b: b, mux: http.NewServeMux(), seen: map[string]bool{}, visits: map[string]int{}}
+	for _, pattern := range routes() {
+		crawl.mux.Handle(pattern, http.NotFoundHandler())
+	}
+	return crawl
+}
+
+// visitAll visits every route of a populatedCluster.
+func (c *crawler) visitAll() {
+	c.follow("the overview", c.b.Await(root+"/", "topic-deleted").Body)
+	search, tail := "/scan?cursor="+scan.Cursor{{To: 2}}.String(), "?live=1&cursor="+scan.Cursor{{}}.String()
+	for _, unlinked := range []string{"/nothing", "/rules/refused", records + search, records + tail,
+		records + "/0/0", "/change/create-topic?plan&topic=new", "/change/move-group?name=readers&plan&to=start",
+		"/change/resend-letters?name=readers"} {
+		c.visit(root + unlinked)
+	}
+	for _, pattern := range routes() {
+		if strings.HasPrefix(pattern, "GET ") && c.visits[pattern+" at all"] == 0 {
+			c.t.Errorf("no link leads to %s", pattern)
+		}
+	}
+}
+
 func TestRoot_NoAddressEscapes(t *testing.T) {
 	t.Parallel()
 	c := populatedCluster(t)
@@ -165,10 +197,7 @@ func TestRoot_NoAddressEscapes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := c.Browser()
 			b.Base = c.Proxy(strips)
-			crawl := &crawler{t: t, b: b, mux: http.NewServeMux(), seen: map[string]bool{}, visits: map[string]int{}}
-			for _, pattern := range routes() {
-				crawl.mux.Handle(pattern, http.NotFoundHandler())
-			}
+			crawl := newCrawler(t, b)
 			form := b.Get(root + "/topics?q=ord")
 			crawl.follow("the login", form.Body)
 			got := b.Post(root+"/login", url.Values{"user": {"admin"}, "password": {consoletest.Password},
@@ -176,19 +205,7 @@ func TestRoot_NoAddressEscapes(t *testing.T) {
 			if got.URL.RequestURI() != root+"/topics?q=ord" || !strings.Contains(got.Text(), "orders") {
 				t.Fatalf("after the login, at %s: %s", got.URL, got.Text())
 			}
-			crawl.follow("the overview", b.Await(root+"/", "topic-deleted").Body)
-			const records = "/topics/orders/records"
-			search, tail := "/scan?cursor="+scan.Cursor{{To: 2}}.String(), "?live=1&cursor="+scan.Cursor{{}}.String()
-			for _, unlinked := range []string{"/nothing", "/rules/refused", records + search, records + tail,
-				records + "/0/0", "/change/create-topic?plan&topic=new", "/change/move-group?name=readers&plan&to=start",
-				"/change/resend-letters?name=readers"} {
-				crawl.visit(root + unlinked)
-			}
-			for _, pattern := range routes() {
-				if strings.HasPrefix(pattern, "GET ") && crawl.visits[pattern+" at all"] == 0 {
-					t.Errorf("no link leads to %s", pattern)
-				}
-			}
+			crawl.visitAll()
 			written := b.Post(root+records+"/write", url.Values{"value": {lookalike}})
 			if !strings.Contains(written.Text(), "was acknowledged") || !strings.Contains(written.Text(), lookalike) {
 				t.Errorf("the notice is lost, or the record has changed: %s", written.Text())

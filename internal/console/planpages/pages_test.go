@@ -485,7 +485,7 @@ func TestDeletion_APromisedUndeleteIsKeptOrNothingIsDeleted(t *testing.T) {
 	const form = "/change/delete-topic?topic=orders"
 	d := start(t, consoletest.Options{})
 	d.topic("orders", 0)
-	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1d, holdfast topic undelete brings back")
+	shown := d.get(form, "This deletes 1 partition with about 1 record", "For 1d, holdfast topic undelete -b ", "brings back")
 	if strings.Contains(shown.Text(), "permanently") || strings.Contains(shown.Text(), "cannot be undone") {
 		t.Errorf("it can be undone: %s", shown.Text())
 	}

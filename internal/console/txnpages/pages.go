@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/txns"
-	"holdfast/internal/platform/shell"
 )
 
 //go:embed *.html
@@ -29,9 +28,8 @@ const (
 func Pages() console.PageSet {
 	return console.PageSet{
 		Templates: templates,
-		Style:     ".txn-advice { white-space: pre-wrap; overflow-wrap: anywhere; margin: 0; }\n",
 		Funcs: template.FuncMap{"spell": txns.MillisOrDash, "millis": time.UnixMilli, "txnURL": urlOf, "tone": tone,
-			"lines": shell.Lines, "timeout": func(t *txns.Transaction) string { return txns.MillisOrDash(int64(t.TimeoutMs)) }},
+			"timeout": func(t *txns.Transaction) string { return txns.MillisOrDash(int64(t.TimeoutMs)) }},
 		Nav:    []console.Link{{Title: "Transactions", URL: listURL}},
 		Routes: map[string]func(*console.Request) error{"GET " + listURL: list, "GET /transaction": showTransaction},
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"html/template"
 	"reflect"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -24,6 +25,8 @@ func Funcs() template.FuncMap {
 		"text":     func(name any) string { return shell.Visible(fmt.Sprint(name)) },
 		"sentence": Sentence,
 		"prose":    prose,
+		"advice":   advice,
+		"command":  func(line any) string { return shell.Lines(fmt.Sprint(line)) },
 		"duration": units.Duration,
 		"when":     when,
 		"bar":      bar,
@@ -91,6 +94,14 @@ func prose(text string) template.HTML {
 		}
 	}
 	return template.HTML(out.String())
+}
+
+var quotedCommand = regexp.MustCompile("`(holdfast [^`]*)`")
+
+// advice returns a message as HTML, in which each command between backquotes becomes a code element. Unlike prose, it
+// changes nothing else.
+func advice(text any) template.HTML {
+	return template.HTML(quotedCommand.ReplaceAllString(template.HTMLEscapeString(fmt.Sprint(text)), "<code>$1</code>"))
 }
 
 // when formats a time as an HTML time element in UTC. The page's script converts it to the browser's time zone.

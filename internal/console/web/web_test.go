@@ -37,6 +37,7 @@ func TestFuncs(t *testing.T) {
 		{Count(0), "0"}, {Count(-123456), "-123,456"}, {Count(1234567), "1,234,567"},
 		{Sentence("retention.ms is low"), "retention.ms is low."}, {Sentence("it ends."), "It ends."}, {Sentence(" "), ""},
 		{string(prose("run `a <b>` or ` <i>")), "Run <code>a &lt;b&gt;</code> or ` &lt;i&gt;."},
+		{string(advice("see `holdfast acl list <b>` for `a`")), "see <code>holdfast acl list &lt;b&gt;</code> for `a`"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])
