@@ -16,7 +16,7 @@
 //	unknown_command.go  suggestions for a command that does not exist
 //	output.go           -O, tables and confirmation
 //	visible.go          escaping of terminal control characters in output
-//	suggested.go        adding flags to the commands that output suggests
+//	editing.go          a writer that edits the text that passes through it
 //	json.go             JSON output, one list item at a time
 //	yaml.go             YAML output, one list item at a time
 //	document.go         parsing of hand-written YAML and JSON files

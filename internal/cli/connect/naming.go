@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/suggested"
 	"holdfast/internal/platform/shell"
 )
 
@@ -150,12 +151,8 @@ func (a *App) withClusterFlags(text string) string {
 	if flags == nil {
 		return text
 	}
-	return command.AddFlags(text, []string{"holdfast", shell.Word(a.Called())}, shellWords(*flags), a.lacksCluster)
+	return suggested.AddFlags(text, []string{"holdfast", shell.Word(a.Called())}, shellWords(*flags), a.lacksCluster)
 }
-
-// completeFlags mark a suggested command that needs no further flag. A command that is meant for another cluster must have
-// one of them, such as -b SOURCE.
-var completeFlags = []string{"-b", "--brokers", "-F", "--command-config", "--profile", "--help"}
 
 // lacksCluster reports whether `words` are a client command that names no cluster. The bare name of a command that needs
 // arguments, such as `holdfast consume`, is only a mention, and may be about any cluster.
@@ -173,7 +170,7 @@ func (a *App) lacksCluster(words []string) bool {
 	if cmd.Flags().Lookup("profile") == nil || len(rest) == 0 && cmd.ValidateArgs(nil) != nil {
 		return false
 	}
-	return !slices.ContainsFunc(rest, func(word string) bool { return slices.Contains(completeFlags, word) })
+	return !suggested.IsComplete(rest)
 }
 
 // readOnly lists the client commands that change nothing in their cluster, apart from those named list, describe, get,

@@ -15,9 +15,6 @@ var (
 	// runAlone lists the client commands that run as one word. Any other single word is only a mention, such as
 	// `holdfast consume`, and may be about any cluster.
 	runAlone = []string{"api", "bench", "console", "doctor", "upgrade-check", "verify"}
-	// completeFlags mark a command that needs no further flag. A command that is meant for another cluster must have one of
-	// them, such as -b SOURCE.
-	completeFlags = []string{"-b", "--brokers", "-F", "--command-config", "--profile", "--help"}
 )
 
 // WithBrokers adds "-b address" to the client commands that `text` suggests, unless they already name a cluster.
@@ -32,5 +29,12 @@ func lacksCluster(words []string) bool {
 	if slices.Contains(offline, words[0]) || slices.Contains(offline, strings.Join(words[:2], " ")) {
 		return false
 	}
-	return !slices.ContainsFunc(words, func(word string) bool { return slices.Contains(completeFlags, word) })
+	return !IsComplete(words)
+}
+
+// IsComplete reports whether a command's words name a cluster or ask for help, so that the command needs no further flag.
+// A command that is meant for another cluster must name it, as with -b SOURCE.
+func IsComplete(words []string) bool {
+	flags := []string{"-b", "--brokers", "-F", "--command-config", "--profile", "--help"}
+	return slices.ContainsFunc(words, func(word string) bool { return slices.Contains(flags, word) })
 }

@@ -1,10 +1,6 @@
 package command
 
-import (
-	"io"
-
-	"holdfast/internal/ops/suggested"
-)
+import "io"
 
 // Editing is a writer that passes the text of each Write through Edit.
 type Editing struct {
@@ -17,9 +13,4 @@ func (e *Editing) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
-}
-
-// AddFlags is suggested.AddFlags.
-func AddFlags(text string, programs []string, flags string, wants func(words []string) bool) string {
-	return suggested.AddFlags(text, programs, flags, wants)
 }
