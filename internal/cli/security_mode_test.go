@@ -18,8 +18,10 @@ func TestSecurityMode_GetSaysThatAnAuthorizerEnforces(t *testing.T) {
 	if strings.Contains(r.out, "off") {
 		t.Errorf("want no mode but enforce, got:\n%s", r.out)
 	}
-	hf(t, "", "cluster", "config", "set", "security.mode=observe", "-b", addr).want(t, 0)
+	hf(t, "", "cluster", "config", "set", "security.mode=observe", "-b", addr).want(t, 0, "ACLs stay enforced")
 	hf(t, "", get...).want(t, 0, "observe", inForce)
+	r = hf(t, "", "cluster", "config", "set", "--delete", "security.mode", "-b", addr)
+	r.want(t, 0, "ACLs stay enforced").without(t, "not enforced")
 }
 
 // Lowering security.mode asks for confirmation on a terminal and prints a warning in a script. Raising it does

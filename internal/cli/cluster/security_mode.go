@@ -10,18 +10,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 )
 
 // securityModes lists the values of security.mode from the least to the most strict.
 var securityModes = []string{config.SecurityOff, config.SecurityObserve, config.SecurityEnforce}
 
+const authorizerKey = "authorizer.class.name"
+
+// hasAuthorizer reports whether a broker with these settings enforces ACLs whatever security.mode is.
+func hasAuthorizer(configs []kadm.Config) bool {
+	return slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == authorizerKey && display.Deref(c.Value) != "" })
+}
+
 // withAuthorizer returns a broker's security.mode for display, and the mode in force if authorizer.class.name overrides
 // it. The default is then shown as enforce. A value that somebody has set is kept, because it applies again once the
 // authorizer is removed.
 func withAuthorizer(mode kadm.Config, configs []kadm.Config) (kadm.Config, effectiveValue) {
-	const authorizerKey = "authorizer.class.name"
-	if !slices.ContainsFunc(configs, func(c kadm.Config) bool { return c.Key == authorizerKey && display.Deref(c.Value) != "" }) {
+	if !hasAuthorizer(configs) {
 		return mode, effectiveValue{}
 	}
 	const file = kmsg.ConfigSourceStaticBrokerConfig
@@ -32,7 +39,7 @@ func withAuthorizer(mode kadm.Config, configs []kadm.Config) (kadm.Config, effec
 }
 
 // allowWeakerSecurity asks for confirmation if the changes lower security.mode. Without a terminal it only prints a
-// warning.
+// warning. If the brokers enforce ACLs in any mode, it says that instead.
 func (a *app) allowWeakerSecurity(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, yes bool) error {
 	for _, c := range changes {
 		if c.Name != config.SecurityModeKey {
@@ -47,12 +54,29 @@ func (a *app) allowWeakerSecurity(ctx context.Context, adm *kadm.Client, changes
 		if rank < 0 || to == config.SecurityEnforce {
 			continue
 		}
+		if a.allHaveAuthorizer(ctx, adm) {
+			a.Talk("warning: security.mode=%s has no effect while the brokers' files set %s: ACLs stay enforced", to, authorizerKey)
+			return nil
+		}
 		if rank < slices.Index(securityModes, currentSecurityMode(ctx, adm)) {
 			return a.Allow(yes, fmt.Sprintf("With security.mode=%s ACLs are not enforced: every client of %s may read, write and "+
 				"delete everything.", to, a.Target))
 		}
 	}
 	return nil
+}
+
+// allHaveAuthorizer reports whether every running broker has responded, and has an authorizer.
+func (a *app) allHaveAuthorizer(ctx context.Context, adm *kadm.Client) bool {
+	ctx, cancel := context.WithTimeout(ctx, ops.DoorAnswerMax) // A frozen broker would never respond.
+	defer cancel()
+	brokers, err := ops.ListBrokers(ctx, a.Client)
+	if err != nil || len(brokers) == 0 {
+		return false
+	}
+	all, err := adm.DescribeBrokerConfigs(ctx, brokers.NodeIDs()...)
+	return err == nil && len(all) == len(brokers) &&
+		!slices.ContainsFunc(all, func(b kadm.ResourceConfig) bool { return !hasAuthorizer(b.Configs) })
 }
 
 // currentSecurityMode fetches security.mode from a broker. If the request fails it returns "enforce", because the
