@@ -148,8 +148,10 @@ func TestCreateAdmin_SaysWhatToCheck(t *testing.T) {
 	}
 	create().want(t, 1, "server.properties does not exist")
 	d.install(hostA, etc).want(t, 0)
-	overwrite(t, etc, "server.properties", strings.ReplaceAll(filesBelow(t, etc)["server.properties"], hostA+":9093", freeAddress()))
-	if said := create().want(t, 1).err; strings.Count(said, "its own folder") != 2 {
+	address := freeAddress()
+	_, port, _ := strings.Cut(address, ":")
+	overwrite(t, etc, "server.properties", strings.ReplaceAll(filesBelow(t, etc)["server.properties"], hostA+":9093", address))
+	if said := create().want(t, 1, "port "+port+" is open").err; strings.Count(said, "its own folder") != 2 {
 		t.Errorf("the wait and the error do not both name the usual causes: %s", said)
 	}
 }
@@ -172,7 +174,9 @@ func TestCreateAdmin_CreatesTheClusterOfOneHost(t *testing.T) {
 	d, etc := initCluster(t, hostA), t.TempDir()
 	d.install(hostA, etc).want(t, 0)
 	serveInstalled(t, etc)
-	hf(t, "a-long-password", "cluster", "create-admin", "--password-stdin", "--config-dir", etc).want(t, 0, "root: created")
+	create := []string{"cluster", "create-admin", "--password-stdin", "--config-dir", etc}
+	hf(t, "a-long-password", create...).want(t, 0, "create a new, empty cluster", "root: created")
+	hf(t, "a-long-password", create...).want(t, 1, "user root exists").without(t, "empty cluster")
 }
 
 func TestCreateAdmin_NamesTheMissingHost(t *testing.T) {
@@ -206,7 +210,7 @@ func TestClusterAddHost_PrintsTheBootstrapOfASingleHost(t *testing.T) {
 	}
 	const two = "bootstrap=a.example:9093,b.example:9093"
 	d := initCluster(t, "a.example")
-	add(d, "b.example").want(t, 0, "bootstrap of a.example", two+"\n")
+	add(d, "b.example").want(t, 0, "bootstrap of a.example", two+"\n", "client files")
 	add(d, "c.example").want(t, 0, two+",c.example:9093\n")
 	settings := filesBelow(t, d.folder("a.example"))["server.properties"]
 	overwrite(t, d.folder("a.example"), "server.properties", strings.Replace(settings, "bootstrap=a.example:9093", two, 1))

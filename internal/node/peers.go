@@ -55,7 +55,7 @@ func (n *Node) connect() (err error) {
 		Greeted: func(nonce auth.Nonce) bool { return n.door.Greeted(nonce) }, Greets: func(nonce auth.Nonce) { n.door.Greets(nonce) }})
 	n.peers.Name(slices.DeleteFunc(founding.Canonical(c.Bootstrap), func(a string) bool { return slices.Contains(n.own, a) }))
 	n.door = api.NewDoor(api.DoorOptions{Self: n.identity, Secret: n.secretNow, Trusted: c.NetworkTrusted,
-		Rand: n.o.Env.Rand, Log: n.o.Log, Services: n.services(), Proven: n.proven, Arrived: n.noteArrival, Encryption: &n.encryption})
+		Rand: n.o.Env.Rand, Log: n.o.Log, Services: n.services(), Proven: n.proven, Arrived: n.arrived, Encryption: &n.encryption})
 	return nil
 }
 
@@ -85,6 +85,12 @@ func (n *Node) lost(loss peer.Loss) {
 	if p := n.present.Load(); p != nil {
 		p.life.Lost(loss)
 	}
+}
+
+// arrived is called for each connection that has proved the broker secret.
+func (n *Node) arrived(who auth.Identity, remote string) {
+	n.founder.NoteContact(who)
+	n.noteArrival(who.Broker, remote)
 }
 
 // proven hears that another broker has connected and proved itself.
@@ -213,7 +219,12 @@ func (n *Node) services() api.Services {
 // answerClusterRequest answers lifecycle.RequestCluster.
 func (n *Node) answerClusterRequest(from auth.Identity, q *wire.FoundingProbeRequest) *wire.FoundingProbeResponse {
 	out := n.founder.Probe(from, q)
-	if n.founder.AllowAlone() {
+	before := n.founder.NoteRequest()
+	if refusal := before.Refusal(); refusal != "" {
+		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrInconsistentClusterID), &refusal
+		return out
+	}
+	if before.WaitsIfAlone && !before.IsRequested {
 		return out // The stored reason to wait is outdated now.
 	}
 	if reason := n.waits.Load(); reason != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,15 +89,19 @@ func (a *app) localBroker(dir string) (ops.ClientConfig, error) {
 	return c, err
 }
 
-// formationChecks lists the usual reasons why a new cluster does not form.
-const formationChecks = "check that each host has installed its own folder and runs its broker, that all host names resolve,\n" +
-	"and that port " + clientPort + " is open between the hosts. `journalctl -u holdfast` shows what a broker waits for."
+// formationChecks lists the usual reasons why a new cluster does not form. `address` is that of this host's broker.
+func formationChecks(address string) string {
+	port := address[strings.LastIndex(address, ":")+1:]
+	return "check that each host has installed its own folder and runs its broker, that all host names resolve,\n" +
+		"and that port " + port + " is open between the hosts. `journalctl -u holdfast` shows what a broker waits for."
+}
 
 // reasonInterval is the least time between two reports of what the broker waits for.
 const reasonInterval = 10 * time.Second
 
 func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wait time.Duration) error {
-	began, hasExplained := a.Streams.Clock.Now(), false
+	began, hasExplained, hasAnnounced := a.Streams.Clock.Now(), false, false
+	checks := formationChecks(creation.client.Brokers[0])
 	said, saidAt := "", time.Time{}
 	for {
 		existed, err := creation.try(ctx)
@@ -107,12 +112,20 @@ func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wa
 		if err == nil {
 			return a.report(administrator, "created, and may do everything")
 		}
+		result := creation.requestCluster(ctx)
+		if result.Refusal != "" {
+			return fmt.Errorf("no new cluster was created: %s", result.Refusal)
+		}
+		if result.WasEmpty && result.WaitsFor == "" && !hasAnnounced {
+			hasAnnounced = true
+			a.Talk("asked this host's broker to create a new, empty cluster")
+		}
 		if !hasExplained {
 			hasExplained = true
 			a.Talk("waiting for up to %s until all brokers have started and formed the cluster", units.Duration(wait))
-			a.Talk("If this lasts, %s", formationChecks)
+			a.Talk("If this lasts, %s", checks)
 		}
-		if reason := creation.requestCluster(ctx); reason != "" {
+		if reason := result.WaitsFor; reason != "" {
 			err = fmt.Errorf("this host's broker is waiting: %s", reason)
 			if reason != said && a.Streams.Clock.Since(saidAt) >= reasonInterval {
 				a.Talk("%v", err)
@@ -121,7 +134,7 @@ func (a *app) createAdminWithin(ctx context.Context, creation *adminCreation, wa
 		}
 		if a.Streams.Clock.Since(began) >= wait || !clock.Wait(ctx, a.Streams.Clock, time.Second, nil) {
 			return failure.WithFix(fmt.Errorf("create the user %s: %w", administrator, err),
-				"A new cluster forms once all its brokers reach each other.\nIf it has not, %s", formationChecks)
+				"A new cluster forms once all its brokers reach each other.\nIf it has not, %s", checks)
 		}
 	}
 }
@@ -135,19 +148,19 @@ type adminCreation struct {
 	isNew bool
 }
 
-// requestCluster asks this host's broker to create the cluster, and returns what the broker waits for. It returns "" if the
-// broker waits for nothing, or cannot be asked; the error of `try` then says why.
-func (c *adminCreation) requestCluster(ctx context.Context) string {
+// requestCluster asks this host's broker to create the cluster. The result is zero if the broker cannot be asked; the
+// error of `try` then says why.
+func (c *adminCreation) requestCluster(ctx context.Context) lifecycle.RequestResult {
 	secrets, err := c.BrokerSecrets(c.client)
 	if err != nil {
-		return ""
+		return lifecycle.RequestResult{}
 	}
 	for _, address := range c.client.Brokers {
-		if reason, err := lifecycle.RequestCluster(ctx, env.NewReal(), address, secrets[0]); err == nil {
-			return reason
+		if result, err := lifecycle.RequestCluster(ctx, env.NewReal(), address, secrets[0]); err == nil {
+			return result
 		}
 	}
-	return ""
+	return lifecycle.RequestResult{}
 }
 
 // try creates the ACLs before the user, so that an interrupted command can be repeated.

@@ -181,6 +181,8 @@ func (a *app) addHostCommand() *cobra.Command {
 					"runs, change this line in %s and in the host's %s/%s, and restart it:\n  bootstrap=%s",
 					first.Name, filepath.Join(d.hostFolder(first.Name), settingsFile), configDir, settingsFile,
 					strings.Join(addresses(all), ","))
+				a.Talk("Put the same list into the client files in %s and into your profile, or they fail while %s is down.",
+					filepath.Join(d.path, "admin"), first.Name)
 			}
 			return d.saveHosts(all)
 		})}

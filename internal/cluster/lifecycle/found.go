@@ -118,10 +118,20 @@ func (f *Founder) Founded(id kafka.ClusterID) {
 	f.change(func(s *founding.State) { s.Phase, s.ClusterID = founding.Founded, id })
 }
 
-// AllowAlone lets this process create a cluster without other brokers. It reports whether that was forbidden before.
-func (f *Founder) AllowAlone() (wasForbidden bool) {
-	f.change(func(s *founding.State) { wasForbidden, s.WaitsIfAlone = s.WaitsIfAlone, false })
-	return wasForbidden
+// NoteRequest records a command's request for a new cluster, and returns the state before it.
+func (f *Founder) NoteRequest() (before founding.State) {
+	f.change(func(s *founding.State) { before, s.IsRequested = *s, true })
+	return before
+}
+
+// NoteContact records that `who` has connected with the broker secret, if it is the first member of a cluster to do so.
+// `cluster recover` also names a cluster when it connects, but is no member.
+func (f *Founder) NoteContact(who auth.Identity) {
+	f.change(func(s *founding.State) {
+		if s.Contact.ClusterID.IsZero() && !who.Cluster.IsZero() && who.Broker != peer.CommandID {
+			s.Contact = founding.Member{Broker: who.Broker, ClusterID: who.Cluster}
+		}
+	})
 }
 
 // NamesOnlyItself reports whether bootstrap is set, and all its addresses are known to be this broker's own.

@@ -34,7 +34,7 @@ type DoorOptions struct {
 	Proven func(kafka.BrokerID)
 	// Arrived is called with the remote address of each connection on which a broker has authenticated, including
 	// probes. It must not block, and may be nil.
-	Arrived func(id kafka.BrokerID, remote string)
+	Arrived func(who auth.Identity, remote string)
 }
 
 // Door is what a server hands requests to. It turns the connections of other
@@ -208,7 +208,7 @@ func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	r.Conn.Principal = brokerPrincipal(who.Broker)
 	r.Conn.peer.Store(&who)
 	if d.o.Arrived != nil {
-		d.o.Arrived(who.Broker, r.Conn.Client)
+		d.o.Arrived(who, r.Conn.Client)
 	}
 	if d.o.Proven != nil && !r.Conn.probes {
 		d.o.Proven(who.Broker)

@@ -29,7 +29,7 @@ func startInBackground(t *testing.T, b *brokertest.Broker) <-chan error {
 	return done
 }
 
-func requestCluster(b *brokertest.Broker, secret auth.Secret) (waitsFor string, err error) {
+func requestCluster(b *brokertest.Broker, secret auth.Secret) (lifecycle.RequestResult, error) {
 	return lifecycle.RequestCluster(b.Cluster.T.Context(), b.Cluster.World.Host("operator", 99).Env, b.Address(), secret)
 }
 
@@ -44,8 +44,8 @@ func TestStartAlone_AGrownClusterIsNotCreatedAgain(t *testing.T) {
 		}
 		<-time.After(5 * time.Second)
 		f.WantPage(first, "/readyz", 503, "cluster create-admin")
-		if waitsFor, err := requestCluster(first, f.Secret); waitsFor != "" || err != nil {
-			t.Fatalf("the request = %q, %v, want no reason to wait", waitsFor, err)
+		if got, err := requestCluster(first, f.Secret); got != (lifecycle.RequestResult{WasEmpty: true}) || err != nil {
+			t.Fatalf("the request = %+v, %v, want an empty broker without a reason to wait", got, err)
 		}
 		if err := <-started; err != nil {
 			t.Fatalf("the start after the request: %v, want a new cluster", err)
@@ -62,6 +62,10 @@ func TestStartAlone_AGrownClusterIsNotCreatedAgain(t *testing.T) {
 		first.Env = f.World.Host(first.Host, 50)
 		started = startInBackground(t, first)
 		f.WantPage(first, "/readyz", 503, "add its other brokers to bootstrap")
+		want := "of the existing cluster " + cluster.String()
+		if got, err := requestCluster(first, f.Secret); !strings.Contains(got.Refusal, want) || err != nil {
+			t.Errorf("the request on the new disk = %+v, %v, want a refusal with %q", got, err, want)
+		}
 		if err := <-started; err == nil {
 			t.Fatal("the broker has started on an empty disk, want it to wait")
 		}
@@ -106,8 +110,8 @@ func TestStartAlone_ARequestDoesNotSkipASilentBroker(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := brokertest.New(t, brokertest.Options{Brokers: 2, Seed: 3})
 		started, silent := startInBackground(t, f.Brokers[0]), f.Brokers[1].Address()
-		if waitsFor, err := requestCluster(f.Brokers[0], f.Secret); !strings.Contains(waitsFor, silent) || err != nil {
-			t.Errorf("the request = %q, %v, want a reason that names %s", waitsFor, err, silent)
+		if got, err := requestCluster(f.Brokers[0], f.Secret); !strings.Contains(got.WaitsFor, silent) || err != nil {
+			t.Errorf("the request = %+v, %v, want a reason that names %s", got, err, silent)
 		}
 		if err := <-started; err == nil {
 			t.Error("the broker has started, want it to wait")

@@ -127,14 +127,21 @@ func TestSecurity_ReplaceTheCA(t *testing.T) {
 		o.follow(installGuide)
 		o.run("rm holdfast-cluster/ca.key")
 		o.follow(newCAGuide)
-		const list = "cp holdfast-cluster/ca.pem holdfast-cluster/admin; cd holdfast-cluster/admin; kcat -F root.kcat.conf -L"
-		o.want("("+list+")", "orders")
+		o.run(`cp holdfast-cluster/ca.pem holdfast-cluster/admin
+			sed -i '/^ssl.truststore.certificates=/,/END CERTIFICATE/d' holdfast-cluster/admin/root.properties
+			echo "ssl.truststore.location=$PWD/holdfast-cluster/ca.pem" >> holdfast-cluster/admin/root.properties
+			holdfast profile create prod --force -F holdfast-cluster/admin/root.properties`)
+		wantClientsToWork := func() {
+			o.want("cd holdfast-cluster/admin; kcat -F root.kcat.conf -L", "orders")
+			o.want("holdfast topic list", "orders")
+		}
+		wantClientsToWork()
 		o.follow(renewalGuide)
-		o.run("cp new-ca/ca.pem holdfast-cluster")
+		o.run(`find holdfast-cluster machines/*/etc -name ca.pem -exec cp new-ca/ca.pem {} \;`)
 		for host := range o.brokers {
 			o.awaitCertificate(host, "9093", "9644", "8081")
 		}
-		o.want("("+list+")", "orders")
+		wantClientsToWork()
 	})
 }
 

@@ -23,5 +23,6 @@
 //  4. A proposal names directories, not only brokers. Where one of them is gone,
 //     nobody can tell whether it had founded, and nobody goes on.
 //  5. Whoever hears of a founded cluster joins it and founds nothing.
-//  6. A broker with State.WaitsIfAlone proposes no cluster of which it is the only member.
+//  6. A broker with State.WaitsIfAlone proposes a cluster of which it is the only member
+//     only on request, and never after a member of a cluster has connected to it.
 package founding

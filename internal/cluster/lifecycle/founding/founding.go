@@ -39,8 +39,30 @@ type State struct {
 	Founding kafka.Founding
 	// Level is the newest metadata feature level that the program knows; 0: it does not say.
 	Level uint16
-	// WaitsIfAlone is true while the broker may propose a cluster only together with others. Other brokers are not told of it.
+
+	// Other brokers are not told of the fields below.
+
+	// WaitsIfAlone is true if the broker needs a command's request to propose a cluster without others.
 	WaitsIfAlone bool
+	// IsRequested is true once this process has received that request.
+	IsRequested bool
+	// Contact is a member of a cluster that has connected to this process with the broker secret. It is zero if none has.
+	Contact Member
+}
+
+// Member is a broker that belongs to a cluster.
+type Member struct {
+	Broker    kafka.BrokerID
+	ClusterID kafka.ClusterID
+}
+
+// Refusal returns why the broker refuses a request for a new cluster, or "" if it does not.
+func (s State) Refusal() string {
+	if !s.WaitsIfAlone || s.Phase != Empty || s.Contact.ClusterID.IsZero() {
+		return ""
+	}
+	return fmt.Sprintf("broker %d of the existing cluster %s has connected to this broker, whose data directory is empty. "+
+		"To rejoin that cluster, add its other brokers to bootstrap and restart this one", s.Contact.Broker, s.Contact.ClusterID)
 }
 
 // IsMember reports whether the directory belongs to the cluster of ClusterID.
@@ -217,7 +239,11 @@ func decideTogether(self State, present []State) Decision {
 		if len(voters) == 0 {
 			return wait("none of the brokers in bootstrap may be a controller: start one with process.roles=broker,controller or process.roles=controller")
 		}
-		if self.WaitsIfAlone && !slices.ContainsFunc(present, func(s State) bool { return s.Directory != self.Directory }) {
+		isAlone := !slices.ContainsFunc(present, func(s State) bool { return s.Directory != self.Directory })
+		if refusal := self.Refusal(); isAlone && refusal != "" {
+			return wait("%s", refusal)
+		}
+		if isAlone && self.WaitsIfAlone && !self.IsRequested {
 			return wait("the data directory is empty, and bootstrap leads to no other broker. To rejoin an existing cluster, " +
 				"add its other brokers to bootstrap and restart this one. Only to create a new, empty cluster, " +
 				"run `holdfast cluster create-admin` on this host")

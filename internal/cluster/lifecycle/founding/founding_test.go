@@ -83,6 +83,8 @@ func TestDecide_WaitsIfAlone(t *testing.T) {
 		s.Proposal = founding.Proposal{ClusterID: kafka.ClusterID{15: 7}, Proposer: 1,
 			Voters: []founding.Voter{{Broker: 1, Directory: directory(1)}}}
 	})
+	request := func(s *founding.State) { s.IsRequested = true }
+	contact := func(s *founding.State) { s.Contact = founding.Member{Broker: 2, ClusterID: founded.ClusterID} }
 	absent := founding.Answer{Address: "b:9092", Silent: "connection refused", Absent: true}
 	for name, x := range map[string]struct {
 		answers []founding.Answer // The first is the broker's own.
@@ -95,10 +97,17 @@ func TestDecide_WaitsIfAlone(t *testing.T) {
 		"with another empty broker":    {answers(mine, state(2)), founding.Propose},
 		"with a member of a cluster":   {answers(mine, founded), founding.Join},
 		"restarted after its proposal": {answers(proposed), founding.Found},
+		"requested":                    {answers(with(mine, request)), founding.Propose},
+		"requested and contacted":      {answers(with(with(mine, request), contact)), founding.Wait},
+		"contacted, with a member":     {answers(with(mine, contact), founded), founding.Join},
+		"contacted, no setting":        {answers(with(state(1), contact)), founding.Propose},
 	} {
 		if d := founding.Decide(x.answers[0].State, x.answers); d.Action != x.want {
 			t.Errorf("%s: action = %s (%q), want %s", name, d.Action, d.Reason, x.want)
 		}
+	}
+	if got := with(proposed, contact).Refusal(); got != "" {
+		t.Errorf("a broker that is creating a cluster with others refuses with %q, want no refusal", got)
 	}
 }
 
