@@ -27,6 +27,7 @@ type App struct {
 	// NoAnswerTimer prints a "no answer yet" message when it fires. It is nil until the command has connected.
 	NoAnswerTimer clock.Timer
 	naming        naming
+	hasTwoFiles   bool // hasTwoFiles is true if -F was given twice.
 }
 
 // New returns an App whose flags have not been parsed yet.

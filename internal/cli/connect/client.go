@@ -24,7 +24,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil,
 		"HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+ops.DefaultBroker+")")
 	cmd.Flags().StringArrayVarP(&a.options, "client-option", "X", nil, "client property KEY=VALUE; -X list shows all of them")
-	cmd.Flags().VarP(fileFlag{&a.file}, "command-config", "F",
+	cmd.Flags().VarP(fileFlag{a}, "command-config", "F",
 		"file with client properties, as for Kafka's own tools or kcat (HOLDFAST_COMMAND_CONFIG)")
 	cmd.Flags().StringVar(&a.Profile, "profile", "", "profile to use for this command (HOLDFAST_PROFILE)")
 	a.CompleteFlag(cmd, "profile", a.CompleteProfiles)
@@ -38,7 +38,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 				return a.listClientOptions()
 			}
 		}
-		if err := a.refuseEmptyFlags(cmd); err != nil {
+		if err := a.checkClusterFlags(cmd); err != nil {
 			return err
 		}
 		a.beginNaming(cmd)

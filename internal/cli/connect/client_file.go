@@ -2,7 +2,6 @@ package connect
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,17 +20,15 @@ const (
 	oldBrokersKey = "metadata.broker.list"
 )
 
-// fileFlag is the value of -F. It refuses a second file, which would replace the first one and its brokers.
-type fileFlag struct{ name *string }
+// fileFlag is the value of -F. It notes a second file, which replaces the first one and its brokers.
+type fileFlag struct{ app *App }
 
-func (f fileFlag) String() string { return *f.name }
+func (f fileFlag) String() string { return f.app.file }
 func (f fileFlag) Type() string   { return "string" }
 
 func (f fileFlag) Set(name string) error {
-	if *f.name != "" && *f.name != name {
-		return errors.New("give -F only once; put all properties into one file, or add some with -X")
-	}
-	*f.name = name
+	f.app.hasTwoFiles = f.app.hasTwoFiles || f.app.file != "" && f.app.file != name
+	f.app.file = name
 	return nil
 }
 

@@ -57,14 +57,16 @@ func shellWords(words []any) string {
 	return strings.Join(quoted, " ")
 }
 
-// refuseEmptyFlags fails if a flag that names the cluster is empty, as after an unset shell variable. The command would
-// otherwise go to the cluster of the current profile.
-func (a *App) refuseEmptyFlags(cmd *cobra.Command) error {
+// checkClusterFlags fails if a flag that names the cluster is empty, as after an unset shell variable, or if a second -F
+// replaces the first. The command could otherwise go to the cluster of the current profile.
+func (a *App) checkClusterFlags(cmd *cobra.Command) error {
 	switch f := cmd.Flags(); {
 	case f.Changed("brokers") && len(a.Brokers) == 0:
 		return failure.Usagef("-b is empty; give it HOST:PORT, or leave it out")
 	case f.Changed("command-config") && a.file == "":
 		return failure.Usagef("-F is empty; give it a client file, or leave it out")
+	case a.hasTwoFiles:
+		return failure.Usagef("give -F only once; put all properties into one file, or add some with -X")
 	case f.Changed("profile") && a.Profile == "":
 		return failure.Usagef("--profile is empty; give it a name, or leave it out")
 	}
