@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
@@ -19,6 +20,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	"github.com/aws/smithy-go"
 	"github.com/aws/smithy-go/logging"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"holdfast/internal/platform/env"
 )
@@ -27,9 +29,6 @@ import (
 const DefaultRegion = "us-east-1"
 
 const (
-	// renewAhead is how long before expiry a role's credentials are renewed, so that they outlast the request that
-	// they sign.
-	renewAhead     = 5 * time.Minute
 	dialTimeout    = 3 * time.Second
 	requestTimeout = 30 * time.Second
 )
@@ -83,11 +82,15 @@ func (e *Environment) load(ctx context.Context) (aws.Config, error) {
 		awsconfig.WithRetryer(func() aws.Retryer { return aws.NopRetryer{} }),
 		awsconfig.WithCredentialsCacheOptions(renewEarly),
 		awsconfig.WithLogger(logging.Nop{}))
-	if err == nil && e.Role.ARN != "" {
-		role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), e.Role.ARN, e.Role.apply)
-		found.Credentials = aws.NewCredentialsCache(role, renewEarly)
+	if err != nil {
+		return found, err
 	}
-	return found, err
+	found.Credentials = &untilExpiry{cache: found.Credentials, clock: e.Env.Clock}
+	if e.Role.ARN != "" {
+		role := stscreds.NewAssumeRoleProvider(sts.NewFromConfig(found), e.Role.ARN, e.Role.apply)
+		found.Credentials = &untilExpiry{cache: aws.NewCredentialsCache(role, renewEarly), clock: e.Env.Clock}
+	}
+	return found, nil
 }
 
 func (r Role) apply(o *stscreds.AssumeRoleOptions) {
@@ -123,9 +126,34 @@ func (e *Environment) explain(err error) *Error {
 	if p, is := errors.AsType[awsconfig.SharedConfigProfileNotExistError](err); is {
 		return &Error{Cause: NotFound, Text: fmt.Sprintf("%sthere is no profile %q; check ~/.aws", failed, p.Profile)}
 	}
+	if how := outageOf(err); how != "" {
+		return &Error{Cause: Unreachable, Text: failed + "the service that hands out the role " + how + "; check it and the way to it"}
+	}
 	if a, is := errors.AsType[smithy.APIError](err); is {
 		return &Error{Cause: Refused, Text: failed + "the role was refused with " + cmp.Or(a.ErrorCode(), "no code") +
 			"; check that it exists, and whom it trusts"}
 	}
 	return &Error{Cause: NotFound, Text: failed + "give the pod, task or instance a role, or check the variables AWS_* and ~/.aws"}
+}
+
+// outageOf says how the service that issues credentials has failed, or returns "" if the error may be its answer.
+func outageOf(err error) string {
+	var response interface{ HTTPStatusCode() int }
+	status := 0
+	if errors.As(err, &response) {
+		status = response.HTTPStatusCode()
+	}
+	_, isUnanswered := errors.AsType[*smithyhttp.RequestSendError](err)
+	_, isMalformed := errors.AsType[*smithy.DeserializationError](err)
+	switch {
+	case status == http.StatusTooManyRequests, retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool():
+		return "limits requests"
+	case status >= http.StatusInternalServerError:
+		return fmt.Sprintf("fails with status %d", status)
+	case isUnanswered:
+		return "does not answer"
+	case isMalformed:
+		return "sends a response without keys"
+	}
+	return ""
 }

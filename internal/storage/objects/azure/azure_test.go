@@ -187,6 +187,30 @@ func TestIdentity_RenewsItsToken(t *testing.T) {
 	})
 }
 
+func TestIdentity_TokenServesUntilItExpires(t *testing.T) {
+	for name, outage := range map[string]http.HandlerFunc{
+		"503":     reply(503, ""),
+		"a page":  reply(200, "<html><body>Maintenance</body></html>"),
+		"silence": func(_ http.ResponseWriter, q *http.Request) { _ = q.ParseForm(); <-q.Context().Done() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				w.useIdentity()
+				s, expires := w.begun(), time.Now().Add(time.Hour)
+				w.fail(loginHost, 1000, outage)
+				for time.Until(expires) > time.Minute {
+					objectstest.Put(t, s, chunk, nil)
+					time.Sleep(20 * time.Second)
+				}
+				time.Sleep(2 * time.Minute)
+				if err := s.Put(t.Context(), chunk, nil); err == nil || objects.CauseOf(err) == objects.Denied {
+					t.Errorf("with an expired token, got the error %v, want one about the outage", err)
+				}
+			})
+		})
+	}
+}
+
 func TestIdentity_Failures(t *testing.T) {
 	answers := func(h http.HandlerFunc) func(*world) { return func(w *world) { w.fail(loginHost, 100, h) } }
 	for name, c := range map[string]struct {
@@ -197,7 +221,8 @@ func TestIdentity_Failures(t *testing.T) {
 		"no variables": {func(w *world) { delete(w.variables, "AZURE_CLIENT_ID") }, objects.NoSettings, "azure.workload.identity/use"},
 		"no file":      {func(w *world) { w.variables["AZURE_FEDERATED_TOKEN_FILE"] = "absent" }, objects.NoSettings, "read AZURE_FED"},
 		"refused":      {func(w *world) { w.entra.Accepts.Store(new("other")) }, objects.Denied, "AADSTS700213"},
-		"overloaded":   {answers(reply(503, podToken)), objects.Throttled, "Microsoft Entra ID"},
+		"overloaded":   {answers(reply(429, podToken)), objects.Unreachable, "Microsoft Entra ID"},
+		"failing":      {answers(reply(500, podToken)), objects.Unreachable, "Microsoft Entra ID"},
 		"a web page":   {answers(reply(200, podToken)), objects.Failed, "no access token"},
 		"silence":      {answers(func(_ http.ResponseWriter, q *http.Request) { <-q.Context().Done() }), objects.Hangs, "Entra"},
 	} {

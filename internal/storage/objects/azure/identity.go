@@ -125,7 +125,10 @@ func (c loginClient) Do(q *http.Request) (*http.Response, error) {
 // numeric error code, because the description can quote the service account's token.
 func readLoginError(status int, _ http.Header, body io.Reader) error {
 	v := entra.DiagnoseStatus(status)
-	if status == http.StatusBadRequest || status == http.StatusUnauthorized || status == http.StatusForbidden {
+	switch {
+	case status == http.StatusTooManyRequests || status >= http.StatusInternalServerError:
+		v = httpstore.Long(objects.Unreachable, "it fails or limits requests; check its status and the way to it")
+	case status == http.StatusBadRequest || status == http.StatusUnauthorized || status == http.StatusForbidden:
 		v = httpstore.Brief(objects.Denied, "the login is refused; check AZURE_CLIENT_ID, AZURE_TENANT_ID, and that the identity has "+
 			"a federated credential for the pod's service account")
 	}

@@ -30,11 +30,14 @@ const (
 type roles struct {
 	requests atomic.Int32
 	refuses  atomic.Bool
+	outage   atomic.Pointer[http.HandlerFunc]
 }
 
 func (r *roles) ServeHTTP(p http.ResponseWriter, q *http.Request) {
 	key, until := fmt.Sprint(roleKey, r.requests.Add(1)), time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
-	switch {
+	switch outage := r.outage.Load(); {
+	case outage != nil:
+		(*outage)(p, q)
 	case r.refuses.Load() && q.URL.Path == "/container":
 		reply(403, `{"code":"AccessDenied","message":"not `+webToken+`"}`, "Content-Type", "application/json")(p, q)
 	case r.refuses.Load():
@@ -120,6 +123,46 @@ func TestRoleIsRefused(t *testing.T) {
 		r.refuses.Store(false)
 		objectstest.Put(t, s, chunk, nil)
 	})
+}
+
+func TestRoleKeysServeUntilTheyExpire(t *testing.T) {
+	for name, outage := range map[string]http.HandlerFunc{
+		"503":     reply(503, `{"code":"ServiceUnavailable"}`, "Content-Type", "application/json"),
+		"502":     reply(502, "<html>Bad Gateway"),
+		"429":     reply(429, ""),
+		"a page":  reply(200, "<html><body>Maintenance</body></html>"),
+		"a reset": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"silence": func(_ http.ResponseWriter, q *http.Request) { _ = q.ParseForm(); <-q.Context().Done() },
+		"throttling": func(p http.ResponseWriter, q *http.Request) {
+			if q.URL.Path == "/container" {
+				reply(400, `{"code":"ThrottlingException"}`, "Content-Type", "application/json")(p, q)
+				return
+			}
+			reply(400, "<ErrorResponse><Error><Code>Throttling</Code></Error></ErrorResponse>")(p, q)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRoles(t, func(t *testing.T, w *world, r *roles) {
+				s := w.fromEnvironment()
+				w.wantSignedWith(s, roleKey+"1", "eu-north-1", roleToken)
+				r.outage.Store(&outage)
+				time.Sleep(56 * time.Minute)
+				began := time.Now()
+				for range 20 {
+					w.wantSignedWith(s, roleKey+"1", "eu-north-1", roleToken)
+				}
+				if took, asked := time.Since(began), r.requests.Load()-1; took > 2*time.Second || asked != 1 {
+					t.Errorf("20 uploads took %v and %d renewals, want at most 2 s and one renewal", took, asked)
+				}
+				time.Sleep(3 * time.Minute)
+				w.wantSignedWith(s, roleKey+"1", "eu-north-1", roleToken)
+				time.Sleep(time.Minute)
+				fails(t, s.Put(t.Context(), chunk, nil), objects.Unreachable, "the service that hands out the role")
+				r.outage.Store(nil)
+				objectstest.Put(t, s, chunk, nil)
+			})
+		})
+	}
 }
 
 func TestByDefaultNoRoleIsAsked(t *testing.T) {
