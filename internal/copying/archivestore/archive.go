@@ -71,6 +71,29 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
 }
 
+// read is get for bytes that `validate` checks. It reports the object as Corrupt only if it fails again after the store
+// has been seen to work, because a gateway may answer every request with a web page and the status 200.
+func (a Archive) read(ctx context.Context, name string, from, most int, validate func(content []byte) error) error {
+	attempt := func() error {
+		content, err := a.get(ctx, name, from, most)
+		if err != nil {
+			return err
+		}
+		if err := validate(content); err != nil {
+			return a.corruptError(name, err)
+		}
+		return nil
+	}
+	if err := attempt(); objects.CauseOf(err) != objects.Corrupt {
+		return err
+	}
+	// With the cause NoMarker, the marker is lost, but the store has listed the archive's restore points.
+	if _, err := a.Marker(ctx); err != nil && objects.CauseOf(err) != objects.NoMarker {
+		return err
+	}
+	return attempt()
+}
+
 // names returns the names of the objects in a directory of the archive, without subdirectories.
 func (a Archive) names(ctx context.Context, dir string) (names []string, _ error) {
 	entries, err := a.Store.List(ctx, a.path(dir))
@@ -134,17 +157,14 @@ func (a Archive) Head(ctx context.Context, id meta.PointID) (archive.Head, error
 
 func (a Archive) head(ctx context.Context, id meta.PointID) (h archive.Head, bodyAt int, _ error) {
 	name := archive.PointName(id, archive.KindPoint)
-	first, err := a.get(ctx, name, 0, archive.HeadBytesMax)
-	if err != nil {
-		return h, 0, err
-	}
-	if h, bodyAt, err = archive.ParseHead(first); err == nil && h.Point != id.String() {
-		err = errors.New("it is another point")
-	}
-	if err != nil {
-		return h, 0, a.corruptError(name, err)
-	}
-	return h, bodyAt, nil
+	err := a.read(ctx, name, 0, archive.HeadBytesMax, func(first []byte) (err error) {
+		h, bodyAt, err = archive.ParseHead(first)
+		if err == nil && h.Point != id.String() {
+			return errors.New("it is another point")
+		}
+		return err
+	})
+	return h, bodyAt, err
 }
 
 // Point reads and validates a whole restore point.
@@ -153,14 +173,13 @@ func (a Archive) Point(ctx context.Context, id meta.PointID) (*archive.Point, er
 	if err != nil {
 		return nil, err
 	}
-	name := archive.PointName(id, archive.KindPoint)
-	body, err := a.get(ctx, name, bodyAt, h.BodySize+1)
+	var p *archive.Point
+	err = a.read(ctx, archive.PointName(id, archive.KindPoint), bodyAt, h.BodySize+1, func(body []byte) (err error) {
+		p, err = archive.ParseBody(h, body)
+		return err
+	})
 	if err != nil {
 		return nil, err
-	}
-	p, err := archive.ParseBody(h, body)
-	if err != nil {
-		return nil, a.corruptError(name, err)
 	}
 	return p, nil
 }
@@ -171,14 +190,11 @@ func (a Archive) readManifest(ctx context.Context, dir string, o archive.Object)
 }
 
 func (a Archive) readList(ctx context.Context, dir string, e archive.Entry) (l archive.ChunkList, _ error) {
-	content, err := a.get(ctx, dir+"/"+e.Name, 0, e.Size+1)
-	if err != nil {
-		return l, withEntry(e, err)
-	}
-	if l, err = archive.ParseChunkList(content, e.Object); err != nil {
-		return l, withEntry(e, a.corruptError(dir+"/"+e.Name, err))
-	}
-	return l, nil
+	err := a.read(ctx, dir+"/"+e.Name, 0, e.Size+1, func(content []byte) (err error) {
+		l, err = archive.ParseChunkList(content, e.Object)
+		return err
+	})
+	return l, withEntry(e, err)
 }
 
 // readPage reads a page (a stored part of a manifest's chunk list). The result omits chunks that end at or below

@@ -53,11 +53,12 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest, pages Pages) ([]ar
 
 // checkSize returns an error unless the object has exactly `size` bytes. It reads only the last byte.
 func (a Archive) checkSize(ctx context.Context, name string, size int) error {
-	last, err := a.get(ctx, name, size-1, 2)
-	if err == nil && len(last) != 1 {
-		return a.corruptError(name, errors.New("it has another size than was stored"))
-	}
-	return err
+	return a.read(ctx, name, size-1, 2, func(last []byte) error {
+		if len(last) != 1 {
+			return errors.New("it has another size than was stored")
+		}
+		return nil
+	})
 }
 
 // AuditPoints checks that the given restore points exist with the right sizes, and returns an error for each

@@ -85,22 +85,20 @@ func (c *Cursor) blockWith(offset kafka.Offset) int {
 
 // readOpened reads blocks from the chunk that open has just opened. `whole` is the chunk's content if open returned
 // it, and otherwise nil. It does not change the cursor, so several calls may run at once.
-func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset, maxBytes int) (_ Piece, err error) {
+func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset, maxBytes int) (piece Piece, _ error) {
 	name, first := c.dir+"/"+c.chunk.Name, c.blockWith(from)
 	at := c.blocks[first].Position
 	next, end := c.pieceEnd(first, maxBytes)
 	size := c.blocks[next-1].Position + c.blocks[next-1].Size - at
-	content := whole[min(at, len(whole)):min(at+size, len(whole))]
-	if whole == nil {
-		if content, err = c.a.get(ctx, name, at, size); err != nil {
-			return Piece{}, err
-		}
+	validate := func(content []byte) (err error) {
+		piece, err = pieceOf(content, c.blocks[first:next], from, end)
+		return err
 	}
-	piece, err := pieceOf(content, c.blocks[first:next], from, end)
-	if err != nil {
-		return Piece{}, c.a.corruptError(name, err)
+	if whole != nil && validate(whole[min(at, len(whole)):min(at+size, len(whole))]) == nil {
+		return piece, nil
 	}
-	return piece, nil
+	err := c.a.read(ctx, name, at, size, validate)
+	return piece, err
 }
 
 // pieceEnd returns the block and the offset that follow a piece of about `maxBytes`, which begins with the block `first`.
@@ -178,18 +176,19 @@ func (c *Cursor) open(ctx context.Context, name string, e archive.Entry) (whole 
 	if footer > archive.BlockBytes {
 		from = footer
 	}
-	content, err := c.a.get(ctx, name, from, e.Size-from+1)
+	var blocks []archive.Block
+	err := c.a.read(ctx, name, from, e.Size-from+1, func(content []byte) (err error) {
+		whole = content
+		blocks, err = archive.ParseFooter(content[min(footer-from, len(content)):], e)
+		return err
+	})
 	if err != nil {
 		return nil, err
-	}
-	blocks, err := archive.ParseFooter(content[min(footer-from, len(content)):], e)
-	if err != nil {
-		return nil, c.a.corruptError(name, err)
 	}
 	if c.chunk, c.blocks = e, blocks; from > 0 {
 		return nil, nil
 	}
-	return content, nil
+	return whole, nil
 }
 
 // pieceOf verifies the checksums of `blocks`, and that their batches are contiguous up to the offset `end`. The

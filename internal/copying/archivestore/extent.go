@@ -82,13 +82,13 @@ func (a Archive) Expand(ctx context.Context, id kafka.TopicIDPartition, x Extent
 // readLeaves reads the footer of a chunk, and groups its blocks into extents of up to archive.BlockBytes.
 func (a Archive) readLeaves(ctx context.Context, name string, e archive.Entry) (leaves []Extent, _ error) {
 	size := archive.FooterBytes(e.Blocks)
-	footer, err := a.get(ctx, name, e.Size-size, size+1)
+	var blocks []archive.Block
+	err := a.read(ctx, name, e.Size-size, size+1, func(footer []byte) (err error) {
+		blocks, err = archive.ParseFooter(footer, e)
+		return err
+	})
 	if err != nil {
 		return nil, withEntry(e, err)
-	}
-	blocks, err := archive.ParseFooter(footer, e)
-	if err != nil {
-		return nil, withEntry(e, a.corruptError(name, err))
 	}
 	for _, b := range blocks {
 		if n := len(leaves); n == 0 || leaves[n-1].Bytes+b.Size > archive.BlockBytes {
@@ -107,25 +107,23 @@ func (a Archive) readLeaves(ctx context.Context, name string, e archive.Entry) (
 // ReadRecords reads and verifies the batches of an extent of LevelRecords. They have contiguous offsets and cover the
 // extent, but may reach beyond it on both sides. The caller may modify the result.
 func (a Archive) ReadRecords(ctx context.Context, id kafka.TopicIDPartition, x Extent) ([]byte, error) {
-	name, e, blocks := archive.Dir(id)+"/"+x.Entry.Name, x.Entry, x.blocks
+	name, e := archive.Dir(id)+"/"+x.Entry.Name, x.Entry
 	from, most := 0, e.Size+1
-	if blocks != nil {
-		from, most = blocks[0].Position, x.Bytes
+	if x.blocks != nil {
+		from, most = x.blocks[0].Position, x.Bytes
 	}
-	content, err := a.get(ctx, name, from, most)
-	if err != nil {
-		return nil, withEntry(e, err)
-	}
-	if blocks == nil {
-		footer := min(e.Size-archive.FooterBytes(e.Blocks), len(content))
-		if blocks, err = archive.ParseFooter(content[footer:], e); err != nil {
-			return nil, withEntry(e, a.corruptError(name, err))
+	var piece Piece
+	err := a.read(ctx, name, from, most, func(content []byte) (err error) {
+		blocks := x.blocks
+		if blocks == nil {
+			footer := min(e.Size-archive.FooterBytes(e.Blocks), len(content))
+			if blocks, err = archive.ParseFooter(content[footer:], e); err != nil {
+				return err
+			}
+			content = content[:footer]
 		}
-		content = content[:footer]
-	}
-	piece, err := pieceOf(content, blocks, blocks[0].From, x.end)
-	if err != nil {
-		return nil, withEntry(e, a.corruptError(name, err))
-	}
-	return piece.Batches, nil
+		piece, err = pieceOf(content, blocks, blocks[0].From, x.end)
+		return err
+	})
+	return piece.Batches, withEntry(e, err)
 }

@@ -54,7 +54,12 @@ func (a Archive) Marker(ctx context.Context) (archive.Marker, error) {
 	case cause == objects.Missing:
 		return m, a.lostMarker(ctx, "is missing")
 	case cause == objects.Corrupt:
-		return m, a.lostMarker(ctx, "has other bytes than were stored")
+		lost := a.lostMarker(ctx, "has other bytes than were stored")
+		// The first read may have got a gateway's web page, whatever the listing has got since.
+		if again, err := a.readMarker(ctx); err == nil && again.Format <= archive.Format {
+			return again, nil
+		}
+		return m, lost
 	case cause != objects.Failed && cause != objects.Throttled || !a.canReadAPoint(ctx):
 		return m, err
 	}

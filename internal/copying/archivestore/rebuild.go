@@ -158,24 +158,30 @@ func (a Archive) describeChunk(ctx context.Context, dir string, o archive.Object
 	if o.Size == objects.SizeUnknown {
 		return archive.Entry{}, objects.Errorf(objects.Failing, "the store lists %s without a size", a.path(name))
 	}
-	tail, err := a.get(ctx, name, at, o.Size-at+1)
+	var e archive.Entry
+	var blocks []archive.Block
+	var tail []byte
+	err := a.read(ctx, name, at, o.Size-at+1, func(content []byte) (err error) {
+		tail = content
+		e, blocks, err = archive.FindFooter(tail, o.Size)
+		if err != nil || len(tail) != o.Size-at {
+			return archive.ErrChecksum
+		}
+		return nil
+	})
 	if err != nil {
 		return archive.Entry{}, err
 	}
-	e, blocks, err := archive.FindFooter(tail, o.Size)
-	if err != nil || len(tail) != o.Size-at {
-		return archive.Entry{}, a.corruptError(name, archive.ErrChecksum)
-	}
 	last := blocks[len(blocks)-1]
-	content := tail[max(last.Position-at, 0):][:max(min(last.Size, last.Position+last.Size-at), 0)]
-	if last.Position < at {
-		if content, err = a.get(ctx, name, last.Position, last.Size); err != nil {
+	var piece Piece
+	validate := func(content []byte) (err error) {
+		piece, err = checkBlocks(content, blocks[len(blocks)-1:], last.From)
+		return err
+	}
+	if last.Position < at || validate(tail[last.Position-at:][:last.Size]) != nil {
+		if err := a.read(ctx, name, last.Position, last.Size, validate); err != nil {
 			return archive.Entry{}, err
 		}
-	}
-	piece, err := checkBlocks(content, blocks[len(blocks)-1:], last.From)
-	if err != nil {
-		return archive.Entry{}, a.corruptError(name, err)
 	}
 	e.Name, e.To, e.MaxTimestamp = o.Name, piece.End, latestOf(blocks)
 	return e, nil
