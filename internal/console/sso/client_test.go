@@ -144,6 +144,13 @@ func TestLogin_RefusesWrongTokens(t *testing.T) {
 	}
 }
 
+func TestLogin_UnreadableKeysAreNoVerdictOnTheToken(t *testing.T) {
+	f := newFixture(t, httptest.NewServer)
+	f.provider.Behave(behavior{Metadata: claims{"jwks_uri": f.provider.URL + "/moved"}})
+	_, err := f.finish(f.begin())
+	wantError(t, err, "keys cannot be read, so the ID token was not checked")
+}
+
 func TestLogin_RefusesWrongResponses(t *testing.T) {
 	f := newFixture(t, httptest.NewServer)
 	_, ofAnother := f.begin()

@@ -121,6 +121,9 @@ func explainIDToken(err error) error {
 	if _, expired := errors.AsType[*oidc.TokenExpiredError](err); expired {
 		return errors.New("the ID token has expired. " + clockAdvice)
 	}
+	if _, why, isUnchecked := strings.Cut(err.Error(), "fetching keys "); isUnchecked { // Package oidc does not wrap this error.
+		return fmt.Errorf("the identity provider's keys cannot be read, so the ID token was not checked: %q. Try again later", clip(why))
+	}
 	return fmt.Errorf("the ID token is not valid: %s. The provider must sign it with a key that it publishes, for the client in %s",
 		clip(err.Error()), config.OIDCClientIDKey)
 }
