@@ -94,6 +94,7 @@ type survey struct {
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
 	s := &survey{Cluster: healthcheck.Cluster{NoController: m.Controller < 0}}
 	s.endpoints = WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
+	a.markImpostors(ctx, s.endpoints, m)
 	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return !errors.Is(d.err, healthcheck.ErrNoAnswer) })
 	s.Foreign = !answered && len(s.endpoints) < len(m.Brokers)
 	registered, err := a.askRegistered(ctx)

@@ -1,0 +1,66 @@
+package ops
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/auth"
+)
+
+// markImpostors notes where another broker answers at a broker's advertised address. A login with the broker secret needs
+// this, because it asks all brokers through the local one. An address that gives no answer is left as it is.
+func (a *Conn) markImpostors(ctx context.Context, endpoints []Door, m kadm.Metadata) {
+	if a.Secret.IsZero() {
+		return
+	}
+	fanout.Each(len(endpoints), len(endpoints), func(i int) {
+		d := &endpoints[i]
+		at := slices.IndexFunc(m.Brokers, func(b kadm.BrokerDetail) bool { return b.NodeID == d.Broker })
+		if at < 0 || d.IsShut() {
+			return
+		}
+		who, hasAnswered := a.whoAnswers(ctx, Address(m.Brokers[at].Host, m.Brokers[at].Port))
+		if hasAnswered && who != d.Broker {
+			d.impostor = fmt.Sprintf("broker %d", who)
+		}
+	})
+}
+
+// whoAnswers returns the id that the broker at an address claims. It sends only the first message of the handshake between
+// brokers, which every listener answers without a login, and which has nothing that is derived from the secret.
+func (a *Conn) whoAnswers(ctx context.Context, address string) (id int32, hasAnswered bool) {
+	const noBrokersID, responseBytesMax = math.MaxInt32, 16 << 10
+	ctx, cancel := context.WithTimeout(ctx, ProbeMax)
+	defer cancel()
+	conn, err := Secured{}.dialNetwork(ctx, "tcp", address)
+	if err != nil {
+		return 0, false
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	header := wire.RequestHeader{Key: wire.KeyBrokerHello, ClientID: new("holdfast")}
+	hello := wire.BrokerHelloRequest{BrokerID: noBrokersID, Nonce: make([]byte, len(auth.Nonce{})), Probe: true, TLS: true}
+	request := hello.Append(header.Append(make([]byte, 4)), 0)
+	binary.BigEndian.PutUint32(request, uint32(len(request)-4))
+	var size uint32
+	if _, err := conn.Write(request); err != nil || binary.Read(conn, binary.BigEndian, &size) != nil || size > responseBytesMax {
+		return 0, false
+	}
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(conn, frame); err != nil {
+		return 0, false
+	}
+	response := wire.NewBrokerHelloResponse()
+	_, body, err := wire.ParseResponseHeader(frame, wire.KeyBrokerHello, 0)
+	if err != nil || response.Decode(body, 0) != nil {
+		return 0, false
+	}
+	return response.BrokerID, response.ErrorCode == 0
+}
