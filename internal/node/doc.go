@@ -35,6 +35,7 @@
 //	tls.go          certificates of the listeners, and who may use them without one
 //	metricsport.go  the listener for metrics and health
 //	console.go      what the web console gets of the broker
+//	latency.go      the latency histograms
 //	traffic.go      the counters that it plots, and their recent past
 //	charts.go       the recent traffic of each topic and lag of each group
 //	connections.go  the check of the connection limits, and the list of connections

@@ -16,15 +16,17 @@ func (n *Node) traffic() report.Traffic {
 	totals, disk := &n.broker.Totals, n.dir.Stats()
 	return report.Traffic{Started: n.started.UnixMilli(), Up: n.o.Env.Clock.Since(n.started).Milliseconds(),
 		RecordsIn: totals.RecordsIn.Load(), BytesIn: totals.BytesIn.Load(), BytesOut: totals.BytesOut.Load(),
-		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.api.Stats().Acks.Read()}
+		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.server.Stats().Latencies.Produce.Fine()}
 }
 
 // sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers
-// without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter.
+// without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter,
+// and ends the latency series of removed brokers.
 func (n *Node) sampleTraffic(ctx context.Context) {
 	n.sampleLoad()
 	for clock.Wait(ctx, n.o.Env.Clock, report.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())
 		n.sampleLoad()
+		n.forgetRemovedFollowers()
 	}
 }

@@ -67,6 +67,7 @@ func (n *Node) outline(image *meta.Image) admin.View {
 	n.fillNetwork(&v)
 	v.Demoted, v.Network.RoundTrip = image.IsDemoted(id.NodeID), n.life.Delays.RoundTrip()
 	n.fillStorage(&v)
+	v.Latency = n.latencies
 	return v
 }
 
@@ -241,8 +242,9 @@ func (n *Node) fillRequests(v *admin.View) {
 	s := n.api.Stats()
 	v.Logins = admin.Logins{Succeeded: s.Logins.Load(), Failed: s.LoginsFailed.Load(), Expired: s.LoginsExpired.Load()}
 	for _, k := range quota.Kinds() {
-		if waited := s.Waits[k].Load(); waited > 0 {
-			v.QuotaWaits = append(v.QuotaWaits, admin.QuotaWait{Quota: k.String(), Waited: time.Duration(waited)})
+		// A counter that began above 0 would hide the first throttling from rate(). Connections are refused, not throttled.
+		if k != quota.Connections {
+			v.QuotaWaits = append(v.QuotaWaits, admin.QuotaWait{Quota: k.String(), Waited: time.Duration(s.Waits[k].Load())})
 		}
 	}
 	v.FetchSessions, v.FetchSessionsRefused = n.api.FetchSessions()

@@ -145,9 +145,7 @@ func (o *faultyCluster) throttle() {
 	var throttled int64
 	for _, n := range o.Nodes {
 		count, err := rig.Metric(n.Place.Admin, "holdfast_quota_wait_seconds_total")
-		if !errors.Is(err, rig.ErrNoMetric) { // A broker that leads no partition has not throttled any client.
-			must(o.t, err)
-		}
+		must(o.t, err)
 		throttled += count
 	}
 	if throttled == 0 {

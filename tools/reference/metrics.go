@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/latency"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
@@ -90,6 +91,9 @@ func oneOfEverything() admin.View {
 		ArchiveWork:  archivecall.BrokerStatus{Tier: &archivecall.TierWork{}},
 		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &healthcheck.Transactions{},
+		Latency: func() admin.Latency {
+			return admin.Latency{Requests: map[string]latency.Cumulative{"Produce": {}}, Followers: map[kafka.BrokerID]latency.Cumulative{2: {}}}
+		},
 		Losses: func() report.LossLedger {
 			return report.LossLedger{Entries: []report.Incident{{Cause: "records-lost"}}}
 		},

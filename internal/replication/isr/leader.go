@@ -243,6 +243,19 @@ func (l *Leader) held(r *replica) kafka.Offset {
 	return r.durable.end
 }
 
+// Holds returns the end of what a replica has in the sense of the topic's durability, and whether the high watermark
+// waits for that replica.
+func (l *Leader) Holds(id kafka.BrokerID) (end kafka.Offset, isAwaited bool) {
+	r := l.replica(id)
+	if r == nil {
+		return kafka.NoOffset, false
+	}
+	return l.held(r), r.isAwaited()
+}
+
+// isAwaited reports whether the high watermark waits for the replica.
+func (r *replica) isAwaited() bool { return r.committed || r.proposed || !r.holdUntil.IsZero() }
+
 // Epoch is the leader epoch of this leadership.
 func (l *Leader) Epoch() kafka.LeaderEpoch { return l.epoch }
 

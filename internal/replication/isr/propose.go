@@ -31,7 +31,7 @@ func (l *Leader) advance() bool {
 	}
 	least := l.end
 	for i := range l.replicas {
-		if r := &l.replicas[i]; r.committed || r.proposed || !r.holdUntil.IsZero() {
+		if r := &l.replicas[i]; r.isAwaited() {
 			least = min(least, l.held(r))
 		}
 	}

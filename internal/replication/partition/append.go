@@ -415,7 +415,7 @@ func (p *Partition) submitLocked(span log.Span, data []byte, callerFlushes bool)
 
 // appendedLocked tells the leader's rules and the followers that the log is longer.
 func (p *Partition) appendedLocked(at time.Time, a *after) {
-	p.applyLocked(p.mu.lead.Appended(p.log.End(), at), a)
+	p.applyLocked(p.mu.lead.Appended(p.log.End(), at), at, a)
 	if p.mu.fetchers.Len() > 0 {
 		a.wake = p.mu.fetchers.TakeAll(a.wake)
 	}

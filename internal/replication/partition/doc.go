@@ -66,6 +66,7 @@
 //	reassign_throttle.go  how fast they copy for the planner
 //	subscribers.go  who is told of changes
 //	followers.go  what the leader knows of its followers
+//	follower_waits.go  how long the leader waits for each of them
 //	describe.go   what a person may want to know
 //	producers.go  who writes with a producer id
 //	group_retention.go  retention that waits for groups

@@ -87,7 +87,7 @@ func (p *Partition) bendProgressLocked(end kafka.Offset, ok bool) (kafka.Offset,
 // Bend has a wrong rule edit what this leader has decided. The seeded world calls it
 // after every event, and must find out.
 func (p *Partition) Bend(m isr.Mutant) {
-	p.step(func(l *isr.Leader) isr.Effects { return l.Bend(m) })
+	p.step(p.clock.Now(), func(l *isr.Leader) isr.Effects { return l.Bend(m) })
 }
 
 // ackedAhead is how long a batch is acknowledged before it is written: what a

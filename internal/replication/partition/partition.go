@@ -176,6 +176,7 @@ type Partition struct {
 		// following is the state of a follower.
 		following following
 		pushes    *pushState // of a leader; nil before the first small append of its epoch
+		waits     *waitTimer // of a leader; nil without followers
 		sent      []sentTo
 		blind     isr.BlindSpot
 		lastCut   *Cut            // since the partition was opened; nil without one

@@ -225,7 +225,7 @@ func (x Pushes) Reported(r isr.Report, epoch kafka.LeaderEpoch) kafka.ErrorCode 
 	p.mu.Lock()
 	defer p.release(&a)
 	if p.checkReplicaLocked(r.Replica, epoch) == kafka.ErrNone {
-		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.Epoch, From: r.Durable}, now), &a)
+		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.Epoch, From: r.Durable}, now), now, &a)
 	}
 	return p.reportedLocked(r, epoch, now, &a)
 }

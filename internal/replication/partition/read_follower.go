@@ -121,7 +121,7 @@ func (p *Partition) matchLocked(r FollowerRead, now time.Time, a *after) (result
 	case c.Verdict == follower.IsAhead:
 		result.Code = kafka.ErrOffsetOutOfRange
 	default:
-		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), a)
+		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.ReplicaEpoch, From: r.From, Start: r.LogStart}, now), now, a)
 	}
 	result.Offsets = p.offsetsLocked()
 	result.Offsets.LogStart = result.Offsets.LocalStart // Followers copy only the local log.

@@ -168,9 +168,11 @@ func (p *Partition) changeLocked(t Leadership, a *after) {
 	}
 	p.mu.term = &t
 	p.assignLocked(t)
+	p.assignWaitsLocked()
+	now := p.clock.Now()
 	p.applyLocked(p.mu.lead.Changed(isr.Change{PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, Demotion: t.Demotion, Unreached: t.Unreached, MinISR: t.MinISR,
-		PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
+		PageCache: p.pageCache(p.config.Load())}, now), now, a)
 }
 
 // ErrMetadataOlder fails a replica that is to lead in an epoch which its log has already passed.
@@ -195,6 +197,7 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
 		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion,
 		Unreached: t.Unreached})
+	p.assignWaitsLocked()
 	p.watchTimeLocked(a)
 	p.padPromotedLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
 }
@@ -271,7 +274,7 @@ func (p *Partition) endTermLocked(epoch kafka.LeaderEpoch, next role, a *after) 
 	if s := p.mu.pushes; s != nil && len(s.list) > 0 {
 		a.change |= Unpushed
 	}
-	p.mu.pushes = nil
+	p.mu.pushes, p.mu.waits = nil, nil
 	a.wake = p.parkedLocked(a.wake)
 }
 
@@ -295,7 +298,8 @@ func (p *Partition) Flushed(end kafka.Offset) {
 	a.wake = p.mu.locals.take(a.wake, p.mu.durable)
 	switch {
 	case p.mu.role == leads:
-		p.applyLocked(p.mu.lead.Flushed(end, p.clock.Now()), &a)
+		now := p.clock.Now()
+		p.applyLocked(p.mu.lead.Flushed(end, now), now, &a)
 	case p.mu.role == follows:
 		a.progressed, a.reporter = grew && p.mu.following.rules.HasMatched(), p.mu.following.reporter
 	}
@@ -366,8 +370,9 @@ func (p *Partition) errLocked() error {
 	return p.storage.Err()
 }
 
-// applyLocked notes what the rules of the leader ask for.
-func (p *Partition) applyLocked(e isr.Effects, a *after) {
+// applyLocked notes what the rules of the leader ask for after an event at the time now.
+func (p *Partition) applyLocked(e isr.Effects, now time.Time, a *after) {
+	p.mu.waits.update(&p.mu.lead, now)
 	if e.Moved {
 		// The caller completes them after releasing mu.
 		a.wake = p.mu.commits.take(a.wake, p.mu.lead.HighWatermark())
@@ -396,7 +401,7 @@ func (p *Partition) Tick(now time.Time) (again bool) {
 	p.mu.Lock()
 	p.mu.ticks = false
 	if p.mu.role == leads && p.mu.failed == nil {
-		p.applyLocked(p.mu.lead.Tick(now), &a)
+		p.applyLocked(p.mu.lead.Tick(now), now, &a)
 	}
 	p.detectChangesLocked(&a)
 	p.mu.Unlock()
@@ -411,18 +416,18 @@ func (p *Partition) Tick(now time.Time) (again bool) {
 // then the metadata says, through Lead, what became of it.
 func (p *Partition) ISRAnswered(answer isr.Answer) {
 	now := p.clock.Now()
-	p.step(func(l *isr.Leader) isr.Effects { return l.Answered(answer, now) })
+	p.step(now, func(l *isr.Leader) isr.Effects { return l.Answered(answer, now) })
 	if answer.Refused {
 		p.notify(Altered) // a follower's next fetch makes the leader ask again
 	}
 }
 
 // step hands an event to the rules of the leader, if this replica leads.
-func (p *Partition) step(event func(*isr.Leader) isr.Effects) {
+func (p *Partition) step(now time.Time, event func(*isr.Leader) isr.Effects) {
 	var a after
 	p.mu.Lock()
 	if p.mu.role == leads && p.mu.failed == nil {
-		p.applyLocked(event(&p.mu.lead), &a)
+		p.applyLocked(event(&p.mu.lead), now, &a)
 	}
 	p.release(&a)
 }
@@ -462,7 +467,7 @@ func (p *Partition) reportedLocked(r isr.Report, leaderEpoch kafka.LeaderEpoch, 
 	case r.Durable < 0 || r.Durable > p.log.End():
 		code = kafka.ErrInvalidRequest // matched with this leader, which has no such offset
 	default:
-		p.applyLocked(p.mu.lead.Reported(r, now), a)
+		p.applyLocked(p.mu.lead.Reported(r, now), now, a)
 		p.noteLocked()
 	}
 	return code

@@ -11,6 +11,7 @@ import (
 // Reading them visits no partition, and they do not decrease when a partition leaves the broker.
 type Totals struct {
 	RecordsIn, BytesIn, BytesOut atomic.Int64
+	FollowerWaits                FollowerWaits
 
 	mu sync.Mutex
 	// active lists the partitions with traffic since the last TakeTraffic. A partition is listed once for each

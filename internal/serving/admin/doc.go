@@ -60,6 +60,7 @@
 //	metrics_partitions.go  those of each partition and topic
 //	metrics_cleaner.go  those of compaction
 //	metrics_delays.go  those of slow disks and links
+//	metrics_latency.go  the histograms of requests, fsyncs and waits for followers
 //	disk.go     what the system counts of the process's disk traffic
 //	metrics_producers.go  the memory of producers
 //	metrics_rebalances.go  rebalances and refused joins

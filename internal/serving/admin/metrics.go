@@ -19,6 +19,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	e.broker(v)
 	e.storage(&v.Storage)
 	e.delays(v)
+	e.latency(v)
 	e.cleaner(&v.Cleaner)
 	e.network(v)
 	e.quorum(v)

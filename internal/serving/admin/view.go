@@ -80,6 +80,8 @@ type View struct {
 	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
 	Large     bool
 	Unsettled func(healthcheck.Absent) report.Unsettled
+	// Latency reads the latency histograms; nil while the broker starts.
+	Latency func() Latency
 	// Risks tells which failures the cluster survives; nil while the broker starts.
 	Risks func() risk.Tally
 }

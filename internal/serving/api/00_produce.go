@@ -339,7 +339,6 @@ func (p *producing) Finish(expired bool) (*Reply, bool) {
 		}
 	}
 	isSuspended := p.hint()
-	p.a.stats.Acks.Observe(p.request.Received, p.a.o.Clock)
 	if isSuspended && !p.request.Conn.asksInTurn() {
 		p.response.SetThrottle(isolatedThrottleMillis)
 		return closeAsIsolated(respond(&p.request, &p.response)), true

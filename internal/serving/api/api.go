@@ -28,7 +28,6 @@ import (
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/quota/usage"
-	"holdfast/internal/serving/acklatency"
 	"holdfast/internal/serving/dropsvc"
 	"holdfast/internal/serving/loginsvc"
 	"holdfast/internal/serving/quotasvc"
@@ -351,8 +350,6 @@ type Stats struct {
 	// Unheard counts changes of partitions that a fetch session found out by itself: none, unless
 	// there is a fault in the broker.
 	Unheard atomic.Int64
-	// Acks is how long produce requests have waited for their answers.
-	Acks acklatency.Histogram
 }
 
 const apiKeys = 128

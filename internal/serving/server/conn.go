@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/latency"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
@@ -46,6 +47,7 @@ type conn struct {
 	decrypter  decrypter
 
 	reading, writing ioTimer
+	latency          latencyTimer
 
 	// These fields describe the connection for Server.Connections.
 	identity          atomic.Pointer[identity]
@@ -109,6 +111,8 @@ type entry struct {
 	since   int64 // when it came
 	// response is the request's reservation, until the reply takes it over.
 	response *reservation
+	// histogram counts the request's latency. It is nil if the request is not timed.
+	histogram *latency.Histogram
 }
 
 // readyMax bounds the replies of one connection that are ready and cannot leave yet, in
@@ -203,6 +207,7 @@ func (c *conn) serve() {
 		}
 		reply, pending, err := c.begin(&f, now)
 		e := entry{reply: reply, pending: pending, order: f.turn.order, asked: len(f.bytes), since: c.lastFrame.Load()}
+		e.histogram = c.histogramOf(f.key, e.order)
 		c.takeMemory(&e, &f)
 		c.release(&f)
 		if err != nil {
@@ -284,6 +289,7 @@ func (c *conn) begin(f *frame, now time.Time) (*api.Reply, api.Pending, error) {
 	if err := r.Parse(f.bytes); err != nil {
 		return nil, nil, &badFrame{err.Error()}
 	}
+	f.key = r.Header.Key
 	c.decrypter.begin(c, len(f.bytes))
 	defer c.decrypter.end()
 	reply, pending := c.s.o.Handler.Begin(&r)
@@ -403,6 +409,7 @@ func (c *conn) answer(e entry) bool {
 			c.letGo(&e)
 		}
 		if e.reply != nil {
+			c.latency.add(&e)
 			return c.write(e.reply)
 		}
 	}
@@ -545,10 +552,16 @@ func (c *conn) takeReady(dst []*api.Reply) (ready []*api.Reply, more bool) {
 		c.queue.Unlock()
 		if head.reply == nil {
 			// Only this goroutine removes entries, so the head stays the head.
-			if head.reply, _ = head.pending.Finish(c.expired(head.pending)); head.reply == nil {
+			now := c.s.o.Clock.Now()
+			head.reply, _ = head.pending.Finish(c.expired(head.pending, now))
+			if head.reply == nil {
 				return dst, true
 			}
+			if head.order == api.Parks {
+				c.latency.polledAt = c.s.ticks.At(now)
+			}
 		}
+		c.latency.add(&head)
 		c.pop()
 		c.letGo(&head)
 		dst, bytes = append(dst, head.reply), bytes+head.size()
@@ -575,8 +588,8 @@ func (c *conn) pop() {
 // freed tells the reader that the queue has become shorter. It never waits.
 func (c *conn) freed() { clock.Signal(c.room) }
 
-func (c *conn) expired(p api.Pending) bool {
-	return c.stop.Load() && p.Idle() || !c.s.o.Clock.Now().Before(p.Deadline())
+func (c *conn) expired(p api.Pending, now time.Time) bool {
+	return c.stop.Load() && p.Idle() || !now.Before(p.Deadline())
 }
 
 // awaitHead waits until the reply at the head of the queue may be ready.

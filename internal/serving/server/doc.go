@@ -74,6 +74,7 @@
 //	press.go    a client that is not read while much of what it sent waits
 //	throttle.go  clients that have used more than their quotas
 //	request_time.go  what reading and writing cost a client with request_percentage
+//	latency.go  how long requests take
 //	quiet*.go   whether more has come than was read
 //	frame.go    reading frames, memory admission, buffer pools
 //	graceful_close.go  the end of a connection

@@ -63,6 +63,7 @@ type frame struct {
 	reserved int64
 	from     pool // where reserved was taken
 	turn     requestOrder
+	key      kafka.APIKey // set once the request has begun
 	response *reservation // nil if the request has none
 }
 

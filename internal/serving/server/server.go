@@ -129,6 +129,7 @@ type Stats struct {
 	// Handshakes are those of TLS that clients have finished.
 	Handshakes, HandshakesFailed atomic.Int64
 	BytesIn, BytesOut            atomic.Int64
+	Latencies                    Latencies
 }
 
 // pool is memory for requests.

@@ -34,7 +34,9 @@ func (c *conn) write(r *api.Reply) bool {
 // failure, also in the middle, ends the connection. So does a reply that is the last, and
 // what comes before it is sent.
 func (c *conn) writeAll(replies []*api.Reply) bool {
-	c.writeSince.Store(c.s.ticks.Now())
+	now := c.s.ticks.Now()
+	c.latency.observe(now)
+	c.writeSince.Store(now)
 	defer c.writeSince.Store(0)
 	held := 0
 	for _, r := range replies {

@@ -17,6 +17,7 @@ import (
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/latency"
 	"holdfast/internal/platform/plant"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -246,6 +247,8 @@ type Stats struct {
 	NoDescriptor                    atomic.Int64 // flush rounds that waited for a file descriptor
 	JournalFull, CheckpointFailures atomic.Int64
 	ProducerBytes                   atomic.Int64 // the memory of the open logs' producer tables at present
+	// Fsyncs times the flush rounds and the syncs of the bulk lane, which are what acknowledgements wait for.
+	Fsyncs latency.Histogram
 }
 
 // Open locks the directory, reads or founds its identity and replays its

@@ -80,6 +80,7 @@ func (d *Dir) flush(g *group) bool {
 		d.note(g, first, last, took)
 		d.stats.Rounds.Add(1)
 		d.stats.Nanoseconds.Add(int64(took))
+		d.stats.Fsyncs.Observe(took)
 		d.slow.Store(took > slowRound)
 	}
 	g.report()
@@ -223,6 +224,8 @@ func (d *Dir) trySyncExtents(g *group) error {
 		return nil
 	}
 	d.stats.DirectSyncs.Add(int64(len(segments)))
+	began := d.o.Env.Clock.Now()
+	defer func() { d.stats.Fsyncs.Observe(d.o.Env.Clock.Since(began)) }()
 	if (gap || len(segments) > d.o.syncAllAbove) && d.bulkWhole != nil && !apart {
 		for _, s := range segments {
 			if err := s.WriteOut(); err != nil { // what is in memory only no sync reaches
