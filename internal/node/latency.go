@@ -10,7 +10,7 @@ import (
 func (n *Node) latencies() admin.Latency {
 	l := admin.Latency{Fsync: n.dir.Stats().Fsyncs.Coarse(), Requests: map[string]latency.Cumulative{},
 		Followers: map[kafka.BrokerID]latency.Cumulative{}}
-	for api, h := range n.server.Stats().Latencies.ByAPI() {
+	for api, h := range n.requests.ByAPI() {
 		l.Requests[api] = h.Coarse()
 	}
 	for id, h := range n.broker.Totals.FollowerWaits.All() {

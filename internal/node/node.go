@@ -171,7 +171,8 @@ type Node struct {
 	dead      api.DeadBrokers
 
 	transactions *txnsvc.Coordinator
-	accepted     atomic.Uint64 // connections
+	accepted     atomic.Uint64    // connections
+	requests     server.Latencies // It is read before the server exists.
 }
 
 // Bound is a listener with the address it got.

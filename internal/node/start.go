@@ -520,7 +520,7 @@ func (n *Node) open() {
 	}
 	n.server = server.New(server.Options{Handler: n.door, Clock: n.o.Env.Clock, Limits: n.limits(), Log: n.o.Log,
 		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended, Accepted: &n.accepted,
-		Members: n.memberCount, ResponseBytes: n.door.ResponseBytes})
+		Members: n.memberCount, ResponseBytes: n.door.ResponseBytes, Latencies: &n.requests})
 	for _, l := range n.doors {
 		n.server.Serve(l)
 	}

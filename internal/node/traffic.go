@@ -16,7 +16,7 @@ func (n *Node) traffic() report.Traffic {
 	totals, disk := &n.broker.Totals, n.dir.Stats()
 	return report.Traffic{Started: n.started.UnixMilli(), Up: n.o.Env.Clock.Since(n.started).Milliseconds(),
 		RecordsIn: totals.RecordsIn.Load(), BytesIn: totals.BytesIn.Load(), BytesOut: totals.BytesOut.Load(),
-		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.server.Stats().Latencies.Produce.Fine()}
+		Flushes: disk.Rounds.Load(), FlushMicros: disk.Nanoseconds.Load() / 1000, Acks: n.requests.Produce.Fine()}
 }
 
 // sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers

@@ -92,7 +92,8 @@ func oneOfEverything() admin.View {
 		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &healthcheck.Transactions{},
 		Latency: func() admin.Latency {
-			return admin.Latency{Requests: map[string]latency.Cumulative{"Produce": {}}, Followers: map[kafka.BrokerID]latency.Cumulative{2: {}}}
+			return admin.Latency{Requests: map[string]latency.Cumulative{"Produce": {}},
+				Followers: map[kafka.BrokerID]latency.Cumulative{2: {}}}
 		},
 		Losses: func() report.LossLedger {
 			return report.LossLedger{Entries: []report.Incident{{Cause: "records-lost"}}}

@@ -24,8 +24,8 @@ func (e emitter) latency(v *View) {
 	l, self := v.Latency(), fmt.Sprint(v.Broker)
 	for api, h := range l.Requests {
 		e.histogram("holdfast_request_seconds", "Time from reading a client's request until its response begins to be sent, for Produce, "+
-			"Fetch, OffsetCommit, EndTxn and other. It excludes throttling, and a fetch's wait for new or tiered records. "+
-			"JoinGroup, SyncGroup, ShareFetch, SaslAuthenticate and writes with acks=0 are not timed.", h, prometheus.Labels{"api": api})
+			"Fetch, OffsetCommit, EndTxn and other. It excludes throttling, and long polls such as a fetch's wait for records.",
+			h, prometheus.Labels{"api": api})
 	}
 	e.histogram("holdfast_fsync_seconds", "Time that this broker's disk takes to make records durable: each group commit, and each "+
 		"sync of large batches in their segments.", l.Fsync, prometheus.Labels{"broker": self})

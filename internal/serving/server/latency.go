@@ -26,9 +26,9 @@ func (l *Latencies) ByAPI() map[string]*latency.Histogram {
 
 // histogramOf returns the histogram for a request of this connection, or nil if the request is not timed.
 func (c *conn) histogramOf(key kafka.APIKey, order api.Order) *latency.Histogram {
-	l := &c.s.stats.Latencies
+	l := c.s.o.Latencies
 	switch {
-	case c.isBroker():
+	case l == nil, c.isBroker():
 		return nil
 	case key == wire.KeyProduce:
 		return &l.Produce

@@ -43,7 +43,7 @@ func TestLatency_CountsOnlyUnwantedWaits(t *testing.T) {
 				w.echo.release(i)
 			}
 			correlations(t, c, len(requests))
-			got, all := "", w.server.Stats().Latencies.ByAPI()
+			got, all := "", w.latencies.ByAPI()
 			for _, name := range slices.Sorted(maps.Keys(all)) {
 				if h := all[name].Coarse(); h.Count > 0 {
 					got += fmt.Sprintf("[%s: %d in %vs]", name, h.Count, h.Seconds)

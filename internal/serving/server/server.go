@@ -112,6 +112,8 @@ type Options struct {
 	Appended func() int64
 	// Accepted counts connections, and so gives each its number; nil: they have none.
 	Accepted *atomic.Uint64
+	// Latencies counts how long requests take. It may be nil.
+	Latencies *Latencies
 }
 
 func (o *Options) connections(ip string) (open, perIP int) {
@@ -129,7 +131,6 @@ type Stats struct {
 	// Handshakes are those of TLS that clients have finished.
 	Handshakes, HandshakesFailed atomic.Int64
 	BytesIn, BytesOut            atomic.Int64
-	Latencies                    Latencies
 }
 
 // pool is memory for requests.

@@ -141,6 +141,8 @@ type world struct {
 	echo   *echo
 	wall   *clock.Wall
 	said   logtest.Buffer
+
+	latencies server.Latencies
 }
 
 func start(t *testing.T, change func(*server.Limits)) *world {
@@ -151,6 +153,7 @@ func start(t *testing.T, change func(*server.Limits)) *world {
 		change(&limits)
 	}
 	o := server.Options{Handler: w.echo, Clock: w.wall, Limits: limits, Log: slog.New(slog.NewTextHandler(&w.said, nil))}
+	o.Latencies = &w.latencies
 	if limits.ResponseMemory == responseMemory {
 		o.ResponseBytes = reservedByID
 	}

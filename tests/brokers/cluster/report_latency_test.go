@@ -102,7 +102,6 @@ func p99Bound(h *dto.Histogram) float64 {
 func (r latencyRig) wantSlow(want ...string) {
 	r.T.Helper()
 	slow := r.p99s()
-	r.T.Log(slow)
 	maps.DeleteFunc(slow, func(_ string, p99 float64) bool { return p99 <= 0.05 })
 	if got := slices.Sorted(maps.Keys(slow)); !slices.Equal(got, want) {
 		r.T.Errorf("slow series = %v, want %q", slow, want)
@@ -115,9 +114,10 @@ func TestLatency_NamesTheSlowBroker(t *testing.T) {
 		inject func(latencyRig)
 		want   []string
 	}{
-		"none":          {func(latencyRig) {}, nil},
-		"follower disk": {func(r latencyRig) { stutter(r.Brokers[2]) }, []string{"follower_wait follower=3 leader=1", "fsync broker=3", produce}},
-		"leader disk":   {func(r latencyRig) { stutter(r.Brokers[0]) }, []string{"fsync broker=1", produce}},
+		"none": {func(latencyRig) {}, nil},
+		"follower disk": {func(r latencyRig) { stutter(r.Brokers[2]) },
+			[]string{"follower_wait follower=3 leader=1", "fsync broker=3", produce}},
+		"leader disk": {func(r latencyRig) { stutter(r.Brokers[0]) }, []string{"fsync broker=1", produce}},
 		"follower link": {func(r latencyRig) { slowLink(r.Brokers[2], 100*time.Millisecond) },
 			[]string{"follower_wait follower=3 leader=1", produce}},
 	}
@@ -135,7 +135,7 @@ func TestLatency_NamesTheSlowBroker(t *testing.T) {
 					r.wantSlow(fault.want...)
 					// The producer's own time includes the network, so it may be in the next bucket.
 					if bound := r.p99s()[produce]; own <= bound/2 || own > 2*bound {
-						r.T.Errorf("the exported p99 is in the bucket up to %v s, want it within a bucket of the producer's %v s", bound, own)
+						r.T.Errorf("exported p99 <= %v s, want it within a bucket of the producer's %v s", bound, own)
 					}
 					if isPushed := pushedTo(r.Cluster, r.Brokers[1]) > 1000; isPushed != (loadName == "pushed") {
 						r.T.Errorf("records were pushed: %v, want %v", isPushed, !isPushed)
