@@ -39,6 +39,7 @@
 //	traffic.go      the counters that it plots, and their recent past
 //	charts.go       the recent traffic of each topic and lag of each group
 //	connections.go  the check of the connection limits, and the list of connections
+//	user_stats.go   each user's traffic and logins
 //	catch_up.go     how many bytes the replicas that are not in sync still have to copy
 //	full_start.go   a start on a full disk
 //	pushes.go       the streams on which leaders push to followers

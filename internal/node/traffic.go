@@ -20,12 +20,13 @@ func (n *Node) traffic() report.Traffic {
 }
 
 // sampleTraffic periodically records the throughput counters for the console's charts. It also runs on brokers
-// without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter,
-// and ends the latency series of removed brokers.
+// without a console, because another broker's console charts the whole cluster. The same timer feeds the load meter
+// and the users' rates, and ends the latency series of removed brokers.
 func (n *Node) sampleTraffic(ctx context.Context) {
 	n.sampleLoad()
 	for clock.Wait(ctx, n.o.Env.Clock, report.TrafficStep, nil) {
 		n.trafficLog.Add(n.traffic())
+		n.api.SampleUserRates()
 		n.sampleLoad()
 		n.forgetRemovedFollowers()
 	}

@@ -247,6 +247,7 @@ func (n *Node) fillRequests(v *admin.View) {
 			v.QuotaWaits = append(v.QuotaWaits, admin.QuotaWait{Quota: k.String(), Waited: time.Duration(s.Waits[k].Load())})
 		}
 	}
+	v.Users = n.userStats().Users
 	v.FetchSessions, v.FetchSessionsRefused = n.api.FetchSessions()
 	v.UnheardChanges, v.PushedBytes = s.Unheard.Load(), n.pushes.Taken()
 	v.ISRShrinks, v.ISRExpansions = n.states.shrinks.Load(), n.states.expansions.Load()

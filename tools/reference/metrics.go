@@ -29,6 +29,7 @@ import (
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/drop"
 	"holdfast/internal/serving/report"
+	"holdfast/internal/serving/userstats"
 )
 
 const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, by default `http://127.0.0.1:9644/metrics`. " +
@@ -76,6 +77,7 @@ func oneOfEverything() admin.View {
 		Members:      []report.Member{{ID: 2}},
 		Facts:        brokerfacts.Facts{BrokerLinks: []reach.Link{{To: 2, State: reach.NoConnection}}},
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
+		Users:        []userstats.User{{Name: userstats.Others}},
 		WeakClients:  []report.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/serving/report"
+	"holdfast/internal/serving/userstats"
 )
 
 // Limits of the HTTP server: it serves a handful of operators, not the world.
@@ -75,6 +76,8 @@ type Options struct {
 	Producers func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	// Connections returns the open connections and their limit, for ConnectionsRoute. Nil: there is no such route.
 	Connections func() (list []Connection, limit int)
+	// Users answers UsersRoute. It returns the zero value while the broker starts. Nil: there is no such route.
+	Users func() userstats.Report
 	// Recheck probes the links to the other brokers, for RecheckRoute. Nil: nothing does.
 	Recheck func(ctx context.Context)
 	// Mirrors answers MirrorsRoute, in JSON. Nil: there is no such route.

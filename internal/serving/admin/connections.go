@@ -41,9 +41,13 @@ func connections(o Options) http.HandlerFunc {
 			return
 		}
 		list, limit := o.Connections()
+		open, user := len(list), r.URL.Query().Get("user")
+		if user != "" {
+			list = slices.DeleteFunc(list, func(c Connection) bool { return string(c.User) != user && string(c.User) != "User:"+user })
+		}
 		groups := groupConnections(list, by)
 		shown := min(len(groups), connectionGroupsMax)
-		answer(w, report.ConnectionReport{Broker: o.Brief().Broker, Open: len(list), Limit: limit, Groups: groups[:shown],
+		answer(w, report.ConnectionReport{Broker: o.Brief().Broker, Open: open, Limit: limit, OfUser: user, Groups: groups[:shown],
 			Omitted: len(groups) - shown})
 	}
 }

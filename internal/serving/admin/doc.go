@@ -15,6 +15,7 @@
 //	GET /v1/unsettled   the cluster's partitions that lack a leader or a replica, in JSON
 //	GET /v1/risks       how many failures lose a record or stop writes, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
+//	GET /v1/users       each user's traffic, connections and logins, in JSON
 //	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON; with ?past, of ten minutes
 //	GET /v1/moves       moves under way and planned, or a preview, in JSON
 //	GET /v1/deleted     the deleted topics that can come back, in JSON
@@ -49,6 +50,7 @@
 //	access.go   what access rules would refuse
 //	connection_limit.go  which connection of the admin port makes room for a new one
 //	connections.go  the open connections by client, user and address
+//	users.go    usage by user, and its metrics
 //	weak_acks.go who writes with less than acks=all
 //	reassignments.go  the routes that the active controller answers, and its metrics of moves
 //	losses.go   the loss ledger, and its metrics

@@ -51,6 +51,9 @@ func reportRoutes(o Options) *http.ServeMux {
 	if o.Connections != nil {
 		mux.HandleFunc("GET "+report.ConnectionsRoute.Path, connections(o))
 	}
+	if o.Users != nil {
+		mux.HandleFunc("GET "+report.UsersRoute.Path, userStats(o.Users))
+	}
 	if o.Archive != nil {
 		mux.HandleFunc("GET "+report.ArchiveRoute.Path, clusterReport(o.Archive))
 	}

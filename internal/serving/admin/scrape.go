@@ -47,7 +47,7 @@ func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the metrics cannot be gathered: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
-	streams := slices.Concat(partitionStreams(&v), groupStreams(&v))
+	streams := slices.Concat(partitionStreams(&v), groupStreams(&v), userStreams(&v))
 	if names := r.URL.Query()["name[]"]; len(names) > 0 {
 		built = slices.DeleteFunc(built, func(f *dto.MetricFamily) bool { return !slices.Contains(names, f.GetName()) })
 		streams = slices.DeleteFunc(streams, func(f stream) bool { return !slices.Contains(names, f.name) })

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
+	"holdfast/internal/serving/userstats"
 )
 
 // View is a picture of one broker at one moment.
@@ -37,6 +38,7 @@ type View struct {
 	Certificates []Certificate
 	Logins       Logins
 	QuotaWaits   []QuotaWait
+	Users        []userstats.User
 	// UnheardChanges are those of partitions that fetch sessions were not told of.
 	UnheardChanges int64
 	// FetchSessions are those of consumers. FetchSessionsRefused counts the times that there was no room for one.

@@ -87,8 +87,10 @@ func (a *API) checkBasicAuth(ctx context.Context, c *Conn, v HTTPCaller) (kafka.
 	_, _, err := plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
 	if err == nil {
 		c.Principal = plain.Identity().Principal
+		a.users.LoggedIn(c.Principal, c.Host())
 		return kafka.ErrNone, ""
 	}
+	a.countFailedLogin(c, err)
 	failed := audit.FailedLogin{Caller: c.caller(), Mechanism: "HTTP Basic", Reason: err.Error()}
 	failed.Principal = kafka.Principal("User:" + v.User)
 	a.o.Audit.LoginFailed(failed)

@@ -33,6 +33,7 @@ import (
 	"holdfast/internal/serving/quotasvc"
 	"holdfast/internal/serving/refusallog"
 	"holdfast/internal/serving/schemaapi"
+	"holdfast/internal/serving/userstatssvc"
 )
 
 // Conn is what a request knows about its connection.
@@ -72,6 +73,8 @@ type Conn struct {
 	Software atomic.Pointer[Software]
 	// Throttle says for how long nothing more is to be read from the client.
 	Throttle quotasvc.Client
+	// Usage counts the connection's traffic for its user.
+	Usage userstatssvc.Conn
 
 	// impatient has the partitions that a write has waited for in vain, see produce_batch.go.
 	impatient sync.Map
@@ -140,6 +143,7 @@ func (c *Conn) Close() {
 	c.admission.leave(c)
 	c.endSession()
 	c.shares.Close()
+	c.Usage.Close()
 }
 
 // Software is a client's own name and version.
@@ -329,6 +333,7 @@ type API struct {
 	listening  followerContact
 	logins     *loginsvc.Logins
 	loggedIn   loginsvc.UserConns[*Conn]
+	users      *userstatssvc.Table
 	meter      quotasvc.Meter // of quotas
 	refusals   atomic.Int64   // batches that clients have to bring again, see inOrder
 	served     []handler
@@ -372,6 +377,7 @@ func New(o Options) *API {
 	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
 		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
 		listings: newSharedListings(o.Clock, sharedBytesIn(o.Memory)), logins: loginsvc.New(o.Login, o.Clock, o.Quorum.Image)}
+	a.users = userstatssvc.New(o.Clock)
 	a.meter = quotasvc.Meter{Accounts: usage.NewTracker(), Clock: o.Clock, ThrottleTimes: &a.stats.Waits, OnThrottle: a.noteThrottling}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {

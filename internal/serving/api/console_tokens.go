@@ -17,10 +17,12 @@ func (a *API) CheckConsoleToken(ctx context.Context, o *config.ConsoleOIDC, from
 	who, err := a.logins.ValidateConsoleToken(a.loginClient(c), o, token)
 	if err != nil {
 		a.stats.LoginsFailed.Add(1)
+		a.users.UnnamedLoginFailed()
 		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: c.caller(), Mechanism: kafka.OAuthBearer, Reason: err.Error()})
 		return login.Identity{}, err
 	}
 	a.stats.Logins.Add(1)
 	a.noteLogin(who, c.Host())
+	a.users.LoggedIn(who.Principal, c.Host())
 	return who, nil
 }

@@ -121,6 +121,7 @@ func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user,
 	if err != nil {
 		return login.Identity{}, a.rejectPassword(ctx, c, by, err)
 	}
+	a.users.LoggedIn(plain.Identity().Principal, c.Host())
 	return plain.Identity(), nil
 }
 
@@ -128,6 +129,7 @@ func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user,
 // the client.
 func (a *API) rejectPassword(ctx context.Context, c *Conn, by audit.Caller, err error) error {
 	a.stats.LoginsFailed.Add(1)
+	a.countFailedLogin(c, err)
 	refused, ok := errors.AsType[*login.RefusedError](err)
 	if !ok {
 		return ErrWrongPassword

@@ -49,6 +49,7 @@
 //	acl_cache.go      what a connection was allowed before
 //	user_groups.go    the groups in a client's token, and which group gave an access
 //	incomplete_groups.go  the users whose token has no complete list of groups
+//	user_stats.go     which user a connection or a failed login counts for
 //	audited.go        what the audit log hears of changes
 //	console_tokens.go the tokens of the console's single sign-on
 //	console_users.go  users of the console: their passwords and connections

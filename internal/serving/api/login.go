@@ -90,7 +90,10 @@ func (a *API) admit(r *Request) *Reply {
 		a.stats.LoginsExpired.Add(1)
 		return r.drop("its login has expired, and the client did not log in again", "principal", c.Principal)
 	}
-	s.sentRequests = true
+	if !s.sentRequests {
+		s.sentRequests = true
+		a.users.Attach(&c.Usage, c.Principal)
+	}
 	return nil
 }
 
@@ -183,6 +186,8 @@ func (a *API) stepLogin(r *Request, message []byte) (reply []byte, done bool, er
 		s.authenticated.Store(true)
 	}
 	a.stats.Logins.Add(1)
+	a.users.LoggedIn(c.Principal, c.Host())
+	a.users.Attach(&c.Usage, c.Principal)
 	return reply, true, nil
 }
 
@@ -225,6 +230,7 @@ func (a *API) logFailedLogin(r *Request, refused *login.RefusedError) {
 	if refused == nil {
 		return
 	}
+	a.countFailedLogin(r.Conn, refused)
 	why := refused.Why
 	if refused.User != "" {
 		why += fmt.Sprintf(" (user %q)", refused.User)

@@ -176,9 +176,11 @@ func (a *API) CheckSchemaLogin(ctx context.Context, listener string, v schemaapi
 	who, err := a.logins.ValidateToken(a.loginClient(c), v.Token)
 	if err != nil {
 		a.stats.LoginsFailed.Add(1)
+		a.users.UnnamedLoginFailed()
 		a.o.Audit.LoginFailed(audit.FailedLogin{Caller: by, Mechanism: kafka.OAuthBearer, Reason: err.Error()})
 		return login.Identity{}, errors.New("the token is not accepted; the broker's audit log says why")
 	}
 	a.noteLogin(who, c.Host())
+	a.users.LoggedIn(who.Principal, c.Host())
 	return who, nil
 }

@@ -137,6 +137,13 @@ func (l *Logins) IsStatic(listener string, c *credential.Credential) bool {
 	return c == l.o.StaticUsers[listener].Credential(c.User, c.Mechanism)
 }
 
+// HasCredential reports whether the user has a SCRAM credential in the metadata, or among the listener's static users.
+func (l *Logins) HasCredential(listener, user string) bool {
+	image := l.image()
+	return image.Credential(user, meta.SCRAMSHA256) != nil || image.Credential(user, meta.SCRAMSHA512) != nil ||
+		l.o.StaticUsers[listener].Credential(user, meta.SCRAMSHA256) != nil
+}
+
 // FailureDelay returns how long to delay the response to a wrong password for this host and user.
 func (l *Logins) FailureDelay(host, user string) time.Duration {
 	l.mu.Lock()

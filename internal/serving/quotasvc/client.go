@@ -10,6 +10,9 @@ import (
 
 // Client is the throttling state of one connection. The zero value is not throttled. It is safe for concurrent use.
 type Client struct {
+	// OnDelay, if set before the first request, is told of each delay that a quota adds. It must not block.
+	OnDelay func(time.Duration)
+
 	muted atomic.Pointer[mute]
 	// The cached result of the last quota lookup, because a connection's client id rarely changes.
 	quotas atomic.Pointer[ClientQuotas]

@@ -49,6 +49,9 @@ func (s *ClientQuotas) throttle(k quota.Kind, wait time.Duration) {
 	if delay := s.client.Throttle(s.meter.Clock, min(wait, k.ThrottleMax())); delay > 0 {
 		s.meter.ThrottleTimes[k].Add(int64(delay))
 		s.meter.OnThrottle(s.who, k, s.of[k].Limit, delay)
+		if s.client.OnDelay != nil {
+			s.client.OnDelay(delay)
+		}
 	}
 }
 

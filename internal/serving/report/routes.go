@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/serving/chart"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/userstats"
 )
 
 // Each member answers these routes from its own state.
@@ -40,7 +41,10 @@ var (
 	// TransactionsRoute returns the unfinished transactions.
 	TransactionsRoute = Route[TransactionStatus]{Path: "/v1/transactions"}
 	// ConnectionsRoute returns the open connections. A query such as by=user,address groups them by some ConnectionKeys only.
+	// The query user=NAME selects those of one user.
 	ConnectionsRoute = Route[ConnectionReport]{Path: "/v1/connections"}
+	// UsersRoute returns each user's traffic, connections and logins.
+	UsersRoute = Route[userstats.Report]{Path: "/v1/users", isValid: func(r userstats.Report) bool { return !r.Since.IsZero() }}
 )
 
 // These routes describe the whole cluster. Any member answers them, and asks the controller or the other brokers.

@@ -155,6 +155,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 		c.api.Number = s.o.Accepted.Add(1)
 	}
 	c.api.Owes = c.owes
+	c.api.Throttle.OnDelay = c.api.Usage.Throttled
 	c.api.End = func(why string, details ...any) { c.closeFor(slog.LevelInfo, why, details...) }
 	return c
 }
@@ -195,6 +196,7 @@ func (c *conn) serve() {
 		c.requests.Add(1)
 		c.s.stats.BytesIn.Add(int64(len(f.bytes) + 4))
 		c.bytesIn.Add(int64(len(f.bytes) + 4))
+		c.api.Usage.Received(int64(len(f.bytes) + 4))
 		c.handling.Store(true)
 		if c.stop.Load() { // who stops the server may have seen nobody busy
 			c.handling.Store(false)

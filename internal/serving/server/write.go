@@ -71,6 +71,7 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 	c.writing.stop()
 	c.s.stats.BytesOut.Add(sent)
 	c.bytesOut.Add(sent)
+	c.api.Usage.Sent(sent)
 	for _, r := range replies {
 		r.Release()
 	}
