@@ -48,7 +48,9 @@ func (x applyRig) apply(file string, flags ...string) result {
 }
 
 func (x applyRig) state() string {
-	return x.run("", "user", "list").out + x.run("", "acl", "list").out + x.run("", "quota", "list").out
+	logins := regexp.MustCompile(`,"logins":.*`) // They change when a client connects or disconnects.
+	users := logins.ReplaceAllString(x.run("", "user", "list", "-O", "jsonl").out, "")
+	return users + x.run("", "acl", "list").out + x.run("", "quota", "list").out
 }
 
 func (x applyRig) logsIn(user, password string) {

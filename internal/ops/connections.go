@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -20,21 +21,37 @@ type Connections struct {
 	Unknown []string `json:"unknown"`
 }
 
-// ListConnections asks every running node for its connections, grouped by some of the report.ConnectionKeys. A
-// broker that refuses new clients is asked through another broker.
-func ListConnections(ctx context.Context, a *Conn, adm *kadm.Client, by []string) (Connections, error) {
+// allEndpoints returns the way to every registered node. A broker that refuses new clients is asked through another
+// broker. `what` names the report in the error for a cluster that has none.
+func (a *Conn) allEndpoints(ctx context.Context, adm *kadm.Client, what string) ([]Door, error) {
 	silent := a.SkipUnresponsive(ctx)
 	m, err := RetryMetadata(a, func() (kadm.Metadata, error) { return withoutTopics(ctx, a.Client) })
 	if err != nil {
-		return Connections{}, err
+		return nil, err
 	}
 	endpoints := WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
 	if len(endpoints) == 0 {
-		return Connections{}, fmt.Errorf("no broker at %s reports its connections: %w", a.Target, ErrNoSuchReport)
+		return nil, fmt.Errorf("no broker at %s reports %s: %w", a.Target, what, ErrNoSuchReport)
+	}
+	return endpoints, nil
+}
+
+// ListConnections asks every running node for its connections, grouped by some of the report.ConnectionKeys. Unless
+// `user` is empty, the groups have only the connections of that user, whose name may lack "User:".
+func ListConnections(ctx context.Context, a *Conn, adm *kadm.Client, by []string, user string) (Connections, error) {
+	endpoints, err := a.allEndpoints(ctx, adm, "its connections")
+	if err != nil {
+		return Connections{}, err
+	}
+	query := "?by=" + strings.Join(by, ",")
+	if user != "" {
+		query += "&user=" + url.QueryEscape(user)
 	}
 	all := Connections{Brokers: []report.ConnectionReport{}, Unknown: []string{}}
-	for _, r := range ReadEach(ctx, endpoints, report.ConnectionsRoute.With("?by="+strings.Join(by, ","))) {
+	for _, r := range ReadEach(ctx, endpoints, report.ConnectionsRoute.With(query)) {
 		switch {
+		case r.Err == nil && user != "" && r.Value.OfUser == "":
+			all.Unknown = append(all.Unknown, fmt.Sprintf("broker %d cannot select connections by user: %v", r.From.Broker, ErrOlderVersion))
 		case r.Err == nil:
 			all.Brokers = append(all.Brokers, r.Value)
 		case errors.Is(r.Err, ErrDenied):

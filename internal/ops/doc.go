@@ -34,6 +34,7 @@
 //	client_port.go        reading admin routes through the Kafka listener
 //	relay.go              asking a broker that refuses clients through another broker
 //	connections.go        the open connections of all brokers
+//	user_stats.go         each user's traffic and logins on all brokers
 //	admin_login.go        authenticating to admin listeners
 //	broker_error.go       an error code with the broker's message
 //	unavailable.go        errors that mean that a broker or leader is unavailable

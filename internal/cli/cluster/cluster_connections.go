@@ -33,24 +33,31 @@ const connectionGroupsShown = 20
 
 func connectionsCommand(a *app) *cobra.Command {
 	var by []string
+	var user string
 	cmd := &cobra.Command{Use: "connections", Short: "List open connections by client, user and address", Long: connectionsLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast cluster connections\n  holdfast cluster connections --by address\n  holdfast cluster connections -O json",
+		Example: "  holdfast cluster connections\n  holdfast cluster connections --by address\n" +
+			"  holdfast cluster connections --user billing\n  holdfast cluster connections -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			if len(by) == 0 || slices.ContainsFunc(by, func(key string) bool { return !slices.Contains(report.ConnectionKeys(), key) }) {
 				return failure.Usagef("--by: expected one or more of %s", strings.Join(report.ConnectionKeys(), ", "))
 			}
-			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return listConnections(ctx, a, adm, by) })
+			if user == "" && cmd.Flags().Changed("user") {
+				return failure.Usagef("--user has no name; clients without a login are the user ANONYMOUS")
+			}
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return listConnections(ctx, a, adm, by, user) })
 		})}
 	cmd.Flags().StringSliceVar(&by, "by", report.ConnectionKeys(), "what the connections of one row have in common")
 	a.CompleteFlag(cmd, "by", cobra.FixedCompletions(report.ConnectionKeys(), cobra.ShellCompDirectiveNoFileComp))
+	cmd.Flags().StringVar(&user, "user", "", "list only the connections of this user; the brokers' totals still count all")
+	a.CompleteFlag(cmd, "user", cobra.NoFileCompletions)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return connect.SecretIfDeniedOrClosed.For(cmd)
 }
 
-func listConnections(ctx context.Context, a *app, adm *kadm.Client, by []string) error {
-	all, err := ops.ListConnections(ctx, a.Conn, adm, by)
+func listConnections(ctx context.Context, a *app, adm *kadm.Client, by []string, user string) error {
+	all, err := ops.ListConnections(ctx, a.Conn, adm, by, user)
 	if err != nil {
 		return err
 	}
@@ -78,7 +85,7 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 		totals = append(totals, []any{fmt.Sprint(b.Broker), b.Open, b.Limit})
 		omitted += b.Omitted
 		for _, g := range b.Groups {
-			if !wide && g.HasOnlyBrokers() {
+			if !wide && b.OfUser == "" && g.HasOnlyBrokers() {
 				betweenBrokers += g.Connections
 				continue
 			}

@@ -24,8 +24,9 @@ func Commands(with *connect.App) []*cobra.Command {
 }
 
 const doctorLong = `Where the failure of one broker, host or rack, or one power cut, would lose records or stop writes,
-doctor says why, and prints the command that fixes it. It also names producers with acks=0, and
-groups whose unread records retention is about to delete. It changes nothing.
+doctor says why, and prints the command that fixes it. It also names producers with acks=0, groups
+whose unread records retention is about to delete, and users whose logins keep failing. It changes
+nothing.
 
 Exit status: 0 nothing was found, 10 something was, 11 something could not be found out.
 It needs permission to describe the cluster, its groups, and its topics with their settings.`
@@ -73,7 +74,7 @@ func (a *app) doctor(ctx context.Context, adm *kadm.Client, topics []string) err
 	}
 	rows := []any{map[string]any{"level": r.Level, "failures_to_loss": r.ToLoss, "failures_to_stop": r.ToStop,
 		"findings": r.Findings, "unknown": r.Unknown, "three_lost_disks": r.ThreeDisks, "slowest_replacement": r.Replacement,
-		"replacement_unknown": r.NoEstimate, "all_findings": r.All}}
+		"replacement_unknown": r.NoEstimate, "all_findings": r.All, "advice": r.Advice}}
 	for i := range r.Topics {
 		rows = append(rows, &r.Topics[i])
 	}

@@ -17,5 +17,7 @@
 //	apply_cluster.go   user apply: the requests to the cluster
 //	quota.go           quota list, set and delete
 //	user.go            user create, list, alter and delete
+//	user_logins.go     user list and delete: connections, the last login and failed logins
+//	user_usage.go      user usage
 //	user_password.go   reading, prompting for and generating passwords
 package security

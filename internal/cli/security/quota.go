@@ -25,7 +25,8 @@ func (a *App) quotaCommand() *cobra.Command {
 		"A quota is for a user, a client id, both together, or an address. If several quotas match a\n" +
 		"client, the most specific one applies: a quota for a user and a client id overrides one for the\n" +
 		"user alone. A default quota, such as --default-user, applies separately to each user, client id\n" +
-		"or address that has no quota of its own. Brokers throttle a client that exceeds its quota.\n\n" +
+		"or address that has no quota of its own. Brokers throttle a client that exceeds its quota.\n" +
+		"`holdfast user usage` shows how much each user sends and receives.\n\n" +
 		"  producer_byte_rate         bytes a second to the whole cluster\n" +
 		"  consumer_byte_rate         bytes a second from the whole cluster\n" +
 		"  controller_mutation_rate   partitions created and deleted a second\n" +

@@ -19,8 +19,9 @@ import (
 )
 
 func (a *App) userCommand() *cobra.Command {
-	c := command.Parent("user", "Create, list, alter and delete users who log in with a password", []string{"users"},
-		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand(), a.userApplyCommand())
+	c := command.Parent("user", "Manage users who log in with a password, and show what all users use", []string{"users"},
+		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand(), a.userApplyCommand(),
+		a.userUsageCommand())
 	c.Long = c.Short + ".\n\n" +
 		"On a broker's machine, anyone who can read the broker's secret needs no login for this. That\n" +
 		"is how to create the first user, and how to get back in if nobody can log in."
@@ -36,6 +37,8 @@ type userResult struct {
 	Password string `json:"password,omitempty"`
 	Error    string `json:"error,omitempty"`
 	Cluster  string `json:"cluster,omitempty"`
+	// Logins is set only in the plan of a deletion, and only if a broker has reported.
+	Logins *userLogins `json:"logins,omitempty"`
 }
 
 // userPassword holds the flags that give a user's password source, SCRAM mechanisms and iterations.
@@ -190,7 +193,7 @@ func (a *App) userDeleteCommand() *cobra.Command {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteUsers(ctx, adm, args, yes, dryRun) })
 		})}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who would be deleted, but delete nobody")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show who would be deleted, with connections and last login, but delete nobody")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -214,6 +217,13 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		}
 		list = append(list, userResult{User: name, Result: "would-delete", Mechanisms: accessadmin.MechanismNames(has)})
 	}
+	if dryRun || !yes { // With --yes nobody reads the plan, and a frozen broker must not delay the deletion.
+		known := a.readLogins(ctx, adm)
+		for i := range list {
+			list[i].Logins = known.of(list[i].User)
+		}
+		fmt.Fprint(a.Streams.Err, deletionPlan(known, list))
+	}
 	if dryRun {
 		return a.userResults(list)
 	}
@@ -228,7 +238,7 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 	}
 	for i := range list {
 		r := &list[i]
-		r.Result, r.Cluster = "deleted", a.Target
+		r.Result, r.Cluster, r.Logins = "deleted", a.Target, nil
 		if got := answers[r.User]; got.Err != nil {
 			r.Result, r.Cluster, r.Error = "failed", "", display.Detailed(got.Err, got.ErrMessage)
 		}
@@ -267,6 +277,7 @@ func (a *App) userResults(list []userResult) error {
 type listedUser struct {
 	User       string            `json:"user"`
 	Mechanisms []listedMechanism `json:"mechanisms"`
+	Logins     *userLogins       `json:"logins,omitempty"` // Logins is absent if no broker has reported.
 }
 
 type listedMechanism struct {
@@ -276,6 +287,8 @@ type listedMechanism struct {
 
 func (a *App) userListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list [NAME|PATTERN...]", Aliases: []string{"ls"}, Short: "List users who log in with a password",
+		Long: "Each broker counts logins from its start. Notes below the table say since when, and name the users\n" +
+			"whose logins keep failing. Neither failed logins nor a silent broker change the exit status.",
 		ValidArgsFunction: a.completeUsers,
 		Example:           "  holdfast user list\n  holdfast user list 'ci-*'\n  holdfast user ls -O json | jq -r '.[].user'",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
@@ -301,6 +314,7 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 			return err
 		}
 	}
+	known := a.readLogins(ctx, adm)
 	list := []listedUser{}
 	var rows []any
 	for _, name := range chosen {
@@ -308,14 +322,14 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 		if !ok {
 			return failure.WithFix(fmt.Errorf("there is no user %s", display.Clean(name)), "`holdfast user list` shows what exists.")
 		}
-		row := listedUser{User: name, Mechanisms: []listedMechanism{}}
+		row := listedUser{User: name, Mechanisms: []listedMechanism{}, Logins: known.of(name)}
 		slices.SortFunc(u.CredInfos, func(x, y kadm.CredInfo) int { return int(x.Mechanism) - int(y.Mechanism) })
 		for _, c := range u.CredInfos {
 			row.Mechanisms = append(row.Mechanisms, listedMechanism{Name: c.Mechanism.String(), Iterations: c.Iterations})
 		}
 		list, rows = append(list, row), append(rows, row)
 	}
-	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
 		var grid [][]any
 		for _, u := range list {
 			var mechanisms []string
@@ -326,10 +340,15 @@ func (a *App) listUsers(ctx context.Context, adm *kadm.Client, names []string) e
 				}
 				mechanisms = append(mechanisms, text)
 			}
-			grid = append(grid, []any{display.Clean(u.User), strings.Join(mechanisms, ", ")})
+			grid = append(grid, append([]any{display.Clean(u.User), strings.Join(mechanisms, ", ")}, u.Logins.cells()...))
 		}
-		return a.Grid([]any{"NAME", "MECHANISMS"}, grid)
+		return a.Grid(append([]any{"NAME", "MECHANISMS"}, loginColumns()...), grid)
 	}})
+	if len(names) == 0 {
+		chosen = nil
+	}
+	a.noteLogins(known, chosen)
+	return err
 }
 
 // completeUsers completes user names for the shell.

@@ -43,6 +43,10 @@ var (
 			"exist](../guide/producers.md#a-client-asks-for-a-topic-that-does-not-exist).",
 		Remedy: "Run `topic undelete` if the line names a deletion. Otherwise create it, or correct the name or the ACLs. If the " +
 			"client no longer needs it, run `producer accept`."})
+	LoginsFail = clients.declare(Kind{Code: "logins-fail", Severity: Passing, Lines: []string{"the logins of user ... keep failing"},
+		Meaning: "The logins of an existing user [keep failing](usage.md#failed-logins). This is only advice, " +
+			"because anybody who knows the name can cause it.",
+		Remedy: "If the address is that of your application, check its password and SASL mechanism."})
 	TransactionInDoubt = clients.declare(Kind{Code: "transaction-in-doubt", Severity: Problem,
 		Check: "transactions", Alert: "HoldfastTransactionInDoubt",
 		Meaning: "A transaction's outcome may be lost.",

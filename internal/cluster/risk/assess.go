@@ -19,7 +19,7 @@ func Assess(c Cluster) Report {
 	a := newAssessment(c)
 	r := Report{Findings: slices.Concat(a.clusterFindings, a.voterFindings, c.TierFindings, c.ProducerFindings),
 		Unknown: slices.Concat(a.unknown, c.UnknownOfClients), Assumed: a.assumed(c.Topics), Topics: make([]TopicReport, len(c.Topics))}
-	r.Level = levelOf(r.Findings, r.Unknown)
+	r.Level, r.Advice = levelOf(r.Findings, r.Unknown), c.Advice
 	sum := newMarginAccumulator()
 	for i := range c.Topics {
 		t, least := a.topic(&c.Topics[i])

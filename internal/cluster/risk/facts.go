@@ -34,6 +34,8 @@ type Cluster struct {
 	// ProducerFindings holds the findings about clients whose topic is unknown, deleted or missing. They
 	// do not affect any topic's level.
 	ProducerFindings []finding.Finding
+	// Advice holds findings with the severity Passing that concern no topic.
+	Advice []finding.Finding
 }
 
 // Member describes a broker or a controller of the cluster.

@@ -43,7 +43,7 @@ func (r *Report) AllFindings() []finding.Finding {
 	}
 	ofTopic := func(t *TopicReport) []finding.Finding { return slices.Concat(t.Findings, t.Advice, unknown(t.Unknown)) }
 	all := []finding.Finding{}
-	for _, s := range r.gather(slices.Concat(r.Findings, unknown(r.Unknown)), ofTopic) {
+	for _, s := range r.gather(slices.Concat(r.Findings, r.Advice, unknown(r.Unknown)), ofTopic) {
 		f := s.Finding
 		f.Topics = s.Topics
 		if len(s.Topics) > 1 && !s.OfCluster {

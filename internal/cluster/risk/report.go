@@ -88,6 +88,8 @@ type Report struct {
 	// Findings and Unknown concern the cluster as a whole, not a single topic.
 	Findings Findings `json:"findings,omitempty"`
 	Unknown  []string `json:"unknown,omitempty"`
+	// Advice concerns no topic either, and does not affect Level.
+	Advice Findings `json:"advice,omitempty"`
 	// ThreeDisks is nil unless the caller sets it to the result of ChanceOfThree.
 	ThreeDisks *Chance `json:"three_lost_disks,omitempty"`
 	// Replacement is nil unless the caller sets it to the result of SlowestReplacement. It does not affect Level.
@@ -135,7 +137,7 @@ func (r *Report) Summary() []SharedFinding {
 
 // AllAdvice returns each distinct piece of advice once, with the topics that it applies to.
 func (r *Report) AllAdvice() []SharedFinding {
-	return r.gather(nil, func(t *TopicReport) []finding.Finding { return t.Advice })
+	return r.gather(r.Advice, func(t *TopicReport) []finding.Finding { return t.Advice })
 }
 
 func (r *Report) gather(ofCluster []finding.Finding, of func(*TopicReport) []finding.Finding) (list []SharedFinding) {

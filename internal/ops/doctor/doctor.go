@@ -42,6 +42,9 @@ func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, top
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
 		addTiers(&facts, ops.TieredTopics(ctx, a))
 	}
+	if !s.Foreign && len(topics) == 0 {
+		facts.Advice = adviceOnLogins(ops.UserStatsAt(ctx, s.AdminEndpoints()))
+	}
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)
 	problems, err := s.Backups(ctx, a)

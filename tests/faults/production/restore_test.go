@@ -31,7 +31,10 @@ func TestProductionRestore(t *testing.T) {
 		rng := rand.New(rand.NewPCG(result.Seed, 0))
 		c.Admin.Do("acl", "grant", "producer", c.App.Name, "--topic", "app-*", "--transactional-id", applicationID, "--yes")
 		must(t, c.CreateTopics(events, forbidden))
-		listAccess := func() string { return c.Admin.Do("user", "list") + c.Admin.Do("acl", "list") }
+		credentials := regexp.MustCompile(`(?m)^\S+ +SCRAM-SHA-\d+(, SCRAM-SHA-\d+)?`) // The other columns change with each login.
+		listAccess := func() string {
+			return strings.Join(credentials.FindAllString(c.Admin.Do("user", "list"), -1), "\n") + c.Admin.Do("acl", "list")
+		}
 		access := listAccess()
 		var earlier sites.Logs
 		for round := range result.Rounds {
