@@ -13,24 +13,34 @@ import (
 )
 
 // Survey gathers the facts about the named topics, or about all topics if none are named, including their
-// producers, groups, mirror links and backups.
+// producers, groups, mirror links and backups. Without named topics, it also looks for failing logins.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
-	facts, err := SurveyWithoutGroups(ctx, a, adm, topics)
-	if err == nil {
-		addReaders(ctx, a, &facts, false)
+	facts, endpoints, err := surveyTopics(ctx, a, adm, topics)
+	if err != nil {
+		return facts, err
 	}
+	addReaders(ctx, a, &facts, false)
+	if len(topics) == 0 {
+		facts.Advice = adviceOnLogins(ops.UserStatsAt(ctx, endpoints))
+	}
+	return facts, nil
+}
+
+// SurveyWithoutGroups is the part of Survey whose cost does not grow with the number of groups or users.
+func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
+	facts, _, err := surveyTopics(ctx, a, adm, topics)
 	return facts, err
 }
 
-// SurveyWithoutGroups is the part of Survey whose cost does not grow with the number of groups.
-func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
+// surveyTopics is SurveyWithoutGroups, and also returns the endpoints at which the brokers can be asked for more.
+func surveyTopics(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, []ops.Door, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
-		return risk.Cluster{}, err
+		return risk.Cluster{}, nil, err
 	}
 	for _, name := range topics {
 		if err := m.Topics[name].Err; err != nil {
-			return risk.Cluster{}, fmt.Errorf("topic %s: %w", display.Clean(name), err)
+			return risk.Cluster{}, nil, fmt.Errorf("topic %s: %w", display.Clean(name), err)
 		}
 	}
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
@@ -42,14 +52,11 @@ func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, top
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
 		addTiers(&facts, ops.TieredTopics(ctx, a))
 	}
-	if !s.Foreign && len(topics) == 0 {
-		facts.Advice = adviceOnLogins(ops.UserStatsAt(ctx, s.AdminEndpoints()))
-	}
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)
 	problems, err := s.Backups(ctx, a)
 	addBackups(&facts, problems, err)
-	return facts, nil
+	return facts, s.AdminEndpoints(), nil
 }
 
 // OfTopic assesses the risks of one topic, without looking at its consumer groups.
