@@ -101,9 +101,10 @@ func usageGrid(stats ops.UserStats, byBroker bool) (header []any, rows [][]any) 
 		}
 		return append([]any{"USER"}, figures...), rows
 	}
+	byName := func(u, v userstats.User) int { return cmp.Compare(u.Name, v.Name) }
 	for _, u := range stats.Users {
 		for _, b := range stats.Brokers {
-			at, found := slices.BinarySearchFunc(b.Users, u.Name, func(x userstats.User, name string) int { return cmp.Compare(x.Name, name) })
+			at, found := slices.BinarySearchFunc(b.Users, u, byName)
 			if !found {
 				continue
 			}
