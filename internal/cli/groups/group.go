@@ -141,6 +141,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 		return err
 	}
 	gaps := a.source(describeMax).FindHistory(ctx, list)
+	a.source(describeMax).FindRefused(ctx, list)
 	for _, g := range list {
 		if _, denied := errors.AsType[*kadm.AuthError](g.Err); denied {
 			return g.Err

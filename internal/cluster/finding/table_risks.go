@@ -95,6 +95,12 @@ var (
 	NoIdempotence = advice.declare(Kind{Code: "no-idempotence", Severity: Passing,
 		Meaning: "A retry can store a record twice, and dropped records go unnoticed.",
 		Remedy:  "Change the named producer setting."})
+	OldProtocol = advice.declare(Kind{Code: "old-protocol", Severity: Passing,
+		Meaning: "The brokers [disconnect a client](health.md#refused-clients) because the version of its requests is too old.",
+		Remedy:  "Raise the client's protocol version, or upgrade it."})
+	ClientDenied = advice.declare(Kind{Code: "client-denied", Severity: Passing,
+		Meaning: "The ACLs [keep refusing a client](health.md#refused-clients) a group or a topic.",
+		Remedy:  "If the client should have access, grant it."})
 	NoBackoff = advice.declare(Kind{Code: "no-pause", Severity: Passing,
 		Meaning: "Even [a short outage](../guide/queues.md#outlast-an-outage) uses up a record's delivery attempts.",
 		Remedy:  "Set the group's `share.retry.backoff.ms`. An explicit 0 also ends the advice."})

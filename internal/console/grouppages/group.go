@@ -126,6 +126,7 @@ func countDeadLetters(r *console.Request, g lag.Group) *lag.DeadLetterCounts {
 func explain(ctx context.Context, s lag.Source, name string) (*groupReport, error) {
 	list := s.Lags(ctx, []string{name})
 	gaps := s.FindHistory(ctx, list)
+	s.FindRefused(ctx, list)
 	switch g := list[0]; {
 	case g.IsNotFound() && g.LastRefusal() != "":
 		return nil, console.NotFound("There is no group %s. %s", display.Clean(name), g.LastRefusal())

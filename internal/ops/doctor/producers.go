@@ -56,6 +56,7 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 	c.ProducerFindings = dropFindings(elsewhere)
 	if len(chosen) == 0 {
 		c.ProducerFindings = append(c.ProducerFindings, missingTopicFindings(r.MissingTopics)...)
+		c.ProducerFindings = append(c.ProducerFindings, refusedClients(ctx, a)...)
 	}
 	for name, all := range byTopic {
 		t := topics[name]

@@ -1,6 +1,6 @@
 // Package dropadvice explains the errors and risks of producers, and gives the fix in the settings of each client
-// library. It also words the warning about a missing topic. The CLI, the health check, `holdfast doctor` and the console
-// call it. It does no I/O.
+// library. It also words the warning about a missing topic, and why a client is refused. The CLI, the health check,
+// `holdfast doctor` and the console call it. It does no I/O.
 //
 // # Invariants
 //

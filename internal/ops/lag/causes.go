@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/coordinator/clienthistory"
+	"holdfast/internal/serving/drop"
 )
 
 // Reason is why a group lags, or appears to. Reasons with lower values are shown first.
@@ -15,7 +16,7 @@ type Reason uint8
 const (
 	// StuckSharePartition means that share-partitions cannot make progress. Group.Blockages has the details.
 	StuckSharePartition Reason = iota
-	// ConsumerRefused means that the brokers refuse heartbeats or commits, or that a member may not read. It sets Events.
+	// ConsumerRefused means that the brokers refuse a consumer's requests, or that a member may not read. It sets Events.
 	ConsumerRefused
 	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
 	DuplicateInstance
@@ -75,6 +76,8 @@ type Cause struct {
 	Events   []clienthistory.Event // Events are the evidence, newest first.
 
 	denials []clienthistory.Restriction // denials has the permissions that members lack. Only ConsumerRefused sets it.
+	// refusals has the requests that any broker keeps refusing. Only ConsumerRefused sets it.
+	refusals []drop.Refusal
 }
 
 // NormalDelay is the age up to which a lag or an open transaction is not worth reporting. Most clients commit every
@@ -154,7 +157,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	if p.Expired() > 0 {
 		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
 	}
-	left, isRefused := p.Lag-p.Expired(), c.isRefused || c.denied[p.Topic]
+	left, isRefused := p.Lag-p.Expired(), c.isRefused || c.denied[p.Topic] || g.cannotFetch(p)
 	if p.hasNoSubscriber && g.Type == Classic {
 		c.add(p, Cause{Reason: DifferentSubscriptions})
 		return

@@ -23,6 +23,7 @@
 //	member_causes.go the causes that follow from a group's history
 //	progress.go      whether committed offsets move, and how long records have waited
 //	refusals.go      the consumers that the brokers refuse, or that a quota limits
+//	refused_clients.go  the refusals that all brokers report, which the coordinator cannot know
 //	expired.go       whether a committed offset is really below the log start offset
 //	history.go       the coordinator's history of a group
 //	hot_partitions.go  the partitions that get most records of their topic

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/sharesettings"
+	"holdfast/internal/serving/drop"
 )
 
 // Unknown is the value of an offset, a lag or an age that could not be determined.
@@ -52,6 +53,8 @@ type Group struct {
 	Missed []Missed `json:"missed,omitempty"`
 	// History holds the group's recent rebalances and refused requests. FindHistory sets it.
 	History *clienthistory.Report `json:"history,omitempty"`
+	// Refused holds the requests of the group's consumers that any broker keeps refusing. FindRefused sets it.
+	Refused []drop.Refusal `json:"refused_clients,omitempty"`
 	// Explanations holds the causes of a consumer group's lag in words, if the caller has added them with ExplainCause.
 	Explanations []Explanation `json:"causes,omitempty"`
 	// Unlisted counts the assigned partitions that Offsets omits in order to limit memory. None of these partitions
@@ -81,6 +84,11 @@ type Group struct {
 	// subscriptions has a sentence for each of the first few different subscriptions.
 	subscriptions []string
 	subscribed    map[string]bool // subscribed has the existing topics that the members name.
+
+	// maySeeRefusals is true if the coordinator keeps a history, and has said that the user may describe the cluster.
+	maySeeRefusals bool
+	// refusalsUnknown is a sentence that says why Refused may be incomplete, or "".
+	refusalsUnknown string
 }
 
 // IsLagWhole reports whether Lag is known and includes every partition that has records.

@@ -29,6 +29,7 @@ func (g *Group) applyHistory(encoded []byte) error {
 	if err := json.Unmarshal(encoded, &r); err != nil {
 		return fmt.Errorf("the coordinator's history of the group cannot be read: %w", err)
 	}
+	g.maySeeRefusals = !r.Access.HidesACLs
 	if g.IsShare() { // Its history has nothing but refusals and restrictions.
 		if len(r.Events)+len(r.Access.Restrictions) > 0 {
 			g.History = &r
@@ -60,13 +61,17 @@ func (g *Group) eventsWithin(age time.Duration, kinds ...clienthistory.Kind) (li
 	return list
 }
 
-// LastRefusal returns a sentence about the latest refused request, or "". It may explain why a group does not exist.
+// LastRefusal returns sentences about the latest refused requests, or "". They may explain why a group does not exist.
 func (g *Group) LastRefusal() string {
+	var sentences []string
 	if refused := g.eventsWithin(refusalAge, clienthistory.Refused); len(refused) > 0 {
-		// The sentence quotes the client, and becomes part of an error, in which backticks mark a command to run.
-		return strings.ReplaceAll(g.eventSentence(refused[0]), "`", "'")
+		sentences = append(sentences, g.eventSentence(refused[0]))
 	}
-	return ""
+	for _, r := range g.Refused[:min(len(g.Refused), evidenceShown)] {
+		sentences = append(sentences, refusalSentence(r))
+	}
+	// The text quotes clients, and becomes part of an error, in which backticks mark a command to run.
+	return strings.ReplaceAll(strings.Join(sentences, " "), "`", "'")
 }
 
 func (g *Group) eventSentence(e clienthistory.Event) string {

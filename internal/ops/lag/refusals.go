@@ -15,6 +15,7 @@ import (
 
 // refusedCause returns the cause for a group whose consumers the brokers refuse: its events are the refused heartbeats
 // and commits that no accepted one has followed, and its denials are the permissions that current members lack.
+// It also has what FindRefused has found.
 func (g *Group) refusedCause() (c Cause, ok bool) {
 	c = Cause{Reason: ConsumerRefused}
 	members := map[string]bool{}
@@ -39,11 +40,12 @@ func (g *Group) refusedCause() (c Cause, ok bool) {
 		}
 	}
 	for _, p := range g.Offsets {
-		if slices.ContainsFunc(c.denials, func(r clienthistory.Restriction) bool { return isDenied(r, p.Topic) }) {
+		if slices.ContainsFunc(c.denials, func(r clienthistory.Restriction) bool { return isDenied(r, p.Topic) }) || g.cannotFetch(p) {
 			c.Places = append(c.Places, p.TopicPartition)
 		}
 	}
-	return c, len(c.Events)+len(c.denials) > 0
+	c.refusals = g.furtherRefusals(c)
+	return c, len(c.Events)+len(c.denials)+len(c.refusals) > 0
 }
 
 // isOutdatedByProgress reports whether a refusal has not recurred, while an offset has changed since. A consumer that
@@ -127,13 +129,12 @@ func (x *Explanation) explainRefusedConsumer(c Cause) {
 		}
 		x.observeDenial(r)
 	}
+	x.observeRefusals(c.refusals)
 }
 
 func (x *Explanation) observeDenial(r clienthistory.Restriction) {
 	x.observe("%s. That is the user of %s.", denialSentence(r), labelOf(r))
-	if list := shell.Holdfast("acl list").String(); !slices.Contains(x.Commands, list) {
-		x.Commands = append(x.Commands, list)
-	}
+	x.suggestACLs()
 }
 
 // observeAccess adds what the ACLs and quotas say about the consumers of a cause's partitions, or that they were not
@@ -160,9 +161,12 @@ func (x *Explanation) observeAccess(g *Group, c Cause) {
 			x.observeQuotas(r)
 		}
 	}
+	if g.refusalsUnknown != "" {
+		x.observe("%s", g.refusalsUnknown)
+	}
 	switch {
 	case access.HidesACLs:
-		x.observe("Whether the ACLs refuse the consumers was not checked, because you lack Describe on the cluster.")
+		x.observe("Whether the brokers refuse the consumers was not checked, because you lack Describe on the cluster.")
 	case access.HidesQuotas && isReading:
 		x.observe("Whether a quota limits the consumer was not checked, because you lack DescribeConfigs on the cluster.")
 	}

@@ -21,7 +21,7 @@
 //	GET /v1/deleted     the deleted topics that can come back, in JSON
 //	GET /v1/losses      the loss ledger, in JSON
 //	GET /v1/weak-acks   who has written with less than acks=all, in JSON
-//	GET /v1/producers   who writes where in the cluster, and what each has dropped, in JSON
+//	GET /v1/producers   who writes where in the cluster, and what each has dropped, in JSON; with ?refused, whom the brokers refuse
 //	GET /v1/transactions  those that are unfinished, in JSON
 //	    /debug/pprof    profiles, for programs of this machine unless admin.profiles says otherwise
 //

@@ -49,6 +49,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 			a.autoCreate(ctx, r, missing)
 			answer := a.describeNamed(r.Conn, &q, v)
 			a.noteMissingTopics(who, answer, true)
+			a.noteDeniedTopics(r.Conn, who, answer)
 			return answer
 		})
 	}
@@ -64,6 +65,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 	}
 	if unknown >= 0 || slices.ContainsFunc(answer.topics.topics, listedTopic.isDeniedName) {
 		a.noteMissingTopics(r.sender(), answer, wantsCreation(&q, v))
+		a.noteDeniedTopics(r.Conn, r.sender(), answer)
 	}
 	if answer.topics.partitions <= ownPartitionsMax {
 		return a.closeIfAskedAgain(r, respond(r, answer)), nil

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 )
 
 // Coordinator types on the wire.
@@ -57,6 +58,9 @@ func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	kind := coordinatorKinds[q.CoordinatorType]
+	if kind == &groupCoordinators {
+		a.noteLookup(r, &q)
+	}
 	if kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil && (kind == &groupCoordinators || a.wantsTransactions(r, &q)) {
 		kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
@@ -123,6 +127,9 @@ func (a *API) coordinator(r *Request, key string, keyType int8) wire.FindCoordin
 	case kind == nil:
 		return refuse(kafka.ErrInvalidRequest, "unknown coordinator type")
 	case !a.may(r.Conn, wire.KeyFindCoordinator, kind.field, key):
+		if kind == &groupCoordinators {
+			a.noteDeniedGroup(r, access.Describe, key)
+		}
 		return refuse(permissionFor(wire.KeyFindCoordinator, kind.field).refusal(), needs(r.Conn, wire.KeyFindCoordinator, kind.field, key))
 	}
 	image := a.o.Quorum.Image()

@@ -32,6 +32,7 @@ func (a *API) joinGroup(r *Request) (*Reply, Pending) {
 		return &out
 	}
 	if !a.may(r.Conn, r.Header.Key, "Group", q.Group) {
+		a.noteDeniedJoin(r, q.Group)
 		return respond(r, refuse(kafka.ErrGroupAuthorizationFailed)), nil
 	}
 	g := a.newGrouped(r, 1, millis(max(q.RebalanceTimeoutMillis, q.SessionTimeoutMillis))+memberWait)

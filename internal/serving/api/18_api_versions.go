@@ -94,7 +94,6 @@ func (a *API) versions(version int16, withTelemetry bool) *wire.ApiVersionsRespo
 // unsupportedApiVersions answers in version 0 whatever was asked (KIP-511). Given the whole list, franz-go would
 // not ask again, and never learn the features.
 func (a *API) unsupportedApiVersions(r *Request) *Reply {
-	a.fail(r)
 	r.Header.Version = 0
 	out, h := wire.NewApiVersionsResponse(), a.handlers[wire.KeyApiVersions]
 	out.ErrorCode = int16(kafka.ErrUnsupportedVersion)

@@ -36,6 +36,9 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 		a.fail(r)
 		a.complainOfHeartbeat(r, q.GroupID, no.Code, no.Why)
 		a.noteRequest(r, clienthistory.Heartbeat, q.GroupID, q.MemberID, no.Code)
+		if q.MemberEpoch == 0 && no.Code == kafka.ErrGroupAuthorizationFailed {
+			a.noteDeniedJoin(r, q.GroupID)
+		}
 		return respond(r, &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	g, who := a.newGrouped(r, 1, groupWait), memberCaller(r)

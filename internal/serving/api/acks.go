@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/serving/drop"
 )
 
 // acksUpgradeMin is the shortest wait of an upgraded acks=1 request: a
@@ -52,7 +53,7 @@ func acksPolicy(policy config.AcksPolicy, acks int16) acksRule {
 const weakClientsMax = 1000
 
 // clientIDMax is how much of a client id is remembered, in bytes.
-const clientIDMax = 128
+const clientIDMax = drop.ClientIDMax
 
 // weakClients remembers who asked for less than acks=all, so that an operator
 // finds them and each costs one log line.

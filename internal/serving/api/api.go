@@ -418,18 +418,14 @@ func (a *API) Begin(r *Request) (*Reply, Pending) {
 		return a.rawSASLToken(r)
 	}
 	h := a.handlers[r.Header.Key]
-	if h == nil || r.Header.Version < h.min || r.Header.Version > h.max {
-		if r.Header.Key == wire.KeyApiVersions {
-			return a.unsupportedApiVersions(r), nil
-		}
-		var more []any
-		if h != nil && (h.key == wire.KeyProduce || h.key == wire.KeyFetch) && r.Header.Version < h.min {
-			more = append(more, "reason", "the client uses the message format of Kafka before 0.11: set its protocol version (Config.Version in sarama) to 0.11 or newer")
-		}
-		return r.drop("unsupported request", more...), nil
+	if h == nil {
+		return r.drop("unsupported request"), nil
 	}
 	if int(r.Header.Key) < apiKeys {
 		a.stats.requests[r.Header.Key].Add(1)
+	}
+	if r.Header.Version < h.min || r.Header.Version > h.max {
+		return a.refuseVersion(r, h), nil
 	}
 	if refusal := a.refuseOversized(r); refusal != nil {
 		return refusal, nil

@@ -56,6 +56,7 @@
 //	admin_auth.go     who may read what the admin listener shows
 //	produce_batch.go  one batch of a produce request: the facts for producer.Decide, and the response
 //	throttle.go       what requests cost of their clients' quotas
+//	refused_clients.go  who is refused for a protocol version or by the ACLs, for the doctor and `group describe`
 //	complaints.go     what clients were refused for, in the log
 //	in_order.go       batches of idempotent producers that were refused for now
 //	produce_txn.go    transactional batches, and their verification

@@ -32,9 +32,11 @@ func (a *API) callDrops(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pen
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", filterBytesMax))
 	case isBroker(r.Conn) && call.Streams != nil:
 		return answer(func(context.Context) any { return a.o.Signs.ProducerStates(call.Streams) })
+	case isBroker(r.Conn) && call.Refusals:
+		return answer(func(context.Context) any { return a.o.Signs.RefusalPart() })
 	case isBroker(r.Conn):
 		return answer(func(context.Context) any { return a.o.Signs.Part(call) })
-	case call.Accept == nil || call.List != nil || call.Streams != nil:
+	case call.Accept == nil || call.List != nil || call.Streams != nil || call.Refusals:
 		return refuse(kafka.ErrInvalidRequest, "a client may only accept producer errors here; /v1/producers lists them")
 	// This needs the same permission as accepting an entry of the loss ledger.
 	case !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyElectLeaders, "", ""):

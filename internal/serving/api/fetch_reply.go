@@ -150,6 +150,9 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
 		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
 	}
+	if out.Code == kafka.ErrTopicAuthorizationFailed {
+		f.a.noteDeniedFetch(&f.request, w.Key.Name)
+	}
 	if f.takesHints() && explains(out.Code) {
 		out.hint = b.hints.byKey(w.Key)
 	}

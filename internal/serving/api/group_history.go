@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/coordinator/groupsvc"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 )
 
 // withHistory returns a group's description with its history in a tagged field. The history names only the topics
@@ -58,18 +59,23 @@ func (a *API) noteCommit(r *Request, q *wire.OffsetCommitRequest, out *wire.Offs
 			}
 		}
 	}
+	if result == kafka.ErrGroupAuthorizationFailed && q.MemberID == "" { // The consumer uses assign().
+		a.noteDeniedGroup(r, access.Read, q.Group)
+	}
 	if partitions > 0 { // An empty commit gets no error, even from a client without access.
 		a.noteRequest(r, clienthistory.Commit, q.Group, q.MemberID, result)
 	}
 	return out
 }
 
-// noteRefusedHeartbeat adds a request that checkedHeartbeat has refused to the group's history. A join counts only if the
-// client has access to the group. The error message is left out, because it may name a principal and a topic.
+// noteRefusedHeartbeat adds a request that checkedHeartbeat has refused to the group's history. A join gets there only if
+// the client has access to the group. The error message is left out, because it may name a principal and a topic.
 func (a *API) noteRefusedHeartbeat(r *Request, q *wire.ConsumerGroupHeartbeatRequest, code kafka.ErrorCode) {
 	if q.MemberEpoch > 0 {
 		a.noteRequest(r, clienthistory.Heartbeat, q.Group, q.MemberID, code)
-	} else if q.MemberEpoch == 0 && code != kafka.ErrGroupAuthorizationFailed {
+	} else if q.MemberEpoch == 0 && code == kafka.ErrGroupAuthorizationFailed {
+		a.noteDeniedJoin(r, q.Group)
+	} else if q.MemberEpoch == 0 {
 		from := caller(r)
 		a.o.Coord.NoteRefusal(q.Group,
 			clienthistory.Event{Code: code, Client: clienthistory.Client{Member: q.MemberID, ClientID: from.ClientID, Host: from.Host}})

@@ -1,7 +1,7 @@
 // Package drop infers, from a broker's produce responses and from client telemetry, which sends of producers have
 // failed and which records were dropped (decisions/0062). It also tracks two common reasons why records time out in a
-// client: a topic that does not exist, and a quota. It does no I/O: its caller, package dropsvc, supplies the time, the
-// file and the communication with other brokers.
+// client: a topic that does not exist, and a quota. The same kind of table holds the clients that the brokers refuse. It
+// does no I/O: its caller, package dropsvc, supplies the time, the file and the communication with other brokers.
 //
 // A Tracker holds the evidence that one broker has collected. Merge combines one Part from each broker into a
 // Report for the cluster.
@@ -24,6 +24,7 @@
 //	resolve_retries.go  whether such a batch was retried
 //	missing_topics.go   clients that keep asking for a topic that does not exist
 //	throttled.go        clients that a quota throttles
+//	refusals.go         clients that are refused for their protocol version, or by the ACLs
 //	recent.go           the table that holds those clients until they stop
 //	row_quota.go        each user's share of a table
 //	filter.go           which producers a call selects

@@ -18,6 +18,8 @@ type Call struct {
 	Accept *Filter `json:"accept,omitempty"`
 	// Streams asks the partition leader for the ProducerState of each listed producer and partition.
 	Streams []Stream `json:"streams,omitempty"`
+	// Refusals asks a broker for its RefusalPart.
+	Refusals bool `json:"refusals,omitempty"`
 }
 
 // Report is the cluster-wide response to a List or Accept call.

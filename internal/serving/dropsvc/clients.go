@@ -7,12 +7,13 @@ import (
 	"holdfast/internal/serving/drop"
 )
 
-// recentClients holds the clients that ask for a missing topic or are throttled. It is not saved, because a client
-// that is still in trouble after a restart of the broker shows up again.
+// recentClients holds the clients that ask for a missing topic, are throttled or are refused. It is not saved, because
+// a client that is still in trouble after a restart of the broker shows up again.
 type recentClients struct {
 	sync.Mutex
 	missingTopics drop.MissingTopics
 	throttled     drop.ThrottledClients
+	refused       drop.RefusedClients
 }
 
 // NoteMissingTopic records that a client has asked for the metadata of a topic that does not exist.

@@ -58,8 +58,10 @@ func (k *Store) Part(call drop.Call) (p drop.Part) {
 		p.Unsaved = *failure
 	}
 	p.TelemetryOff = !k.o.Settings.Telemetry
-	return p.Limit(reportRows / max(1, len(k.o.Image().Hosts())))
+	return p.Limit(k.rowsPerBroker())
 }
+
+func (k *Store) rowsPerBroker() int { return reportRows / max(1, len(k.o.Image().Hosts())) }
 
 func ask[A any](ctx context.Context, k *Store, to kafka.BrokerID, call drop.Call) (A, error) {
 	return peer.Ask[A](ctx, k.o.Send, peer.CallRequest{To: to, Purpose: peer.Report, Tag: wire.DropEvidenceTag, Call: call})

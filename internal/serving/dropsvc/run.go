@@ -39,6 +39,7 @@ func (k *Store) runSaving(ctx context.Context) {
 	for ctx.Err() == nil {
 		k.with(func(b *drop.Tracker) { b.Expire(c.Now(), k.o.Settings.Retention) })
 		k.expireRecentClients()
+		k.expireRefusals()
 		if written := k.save(); written > 0 {
 			clock.Wait(ctx, c, savePause+time.Duration(written)*time.Second/saveRate, nil)
 		} else {

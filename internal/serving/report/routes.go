@@ -57,6 +57,8 @@ var (
 	LoadRoute = Route[loadmeter.Status]{Path: "/v1/load"}
 	// ProducersRoute returns the producers and their dropped records. It accepts a drop.Filter as its query.
 	ProducersRoute = Route[drop.Report]{Path: "/v1/producers"}
+	// RefusedRoute returns the clients that the brokers keep refusing, for their protocol version or by the ACLs.
+	RefusedRoute = Route[drop.RefusalReport]{Path: "/v1/producers?" + RefusedQuery}
 	// MirrorsRoute returns the status of all mirror links. The query link=NAME selects one link.
 	MirrorsRoute = Route[mirrorcall.Links]{Path: "/v1/mirrors"}
 	// ArchiveRoute returns the status of backups and restores.
@@ -64,6 +66,9 @@ var (
 	// TieredRoute fills in only the field Tier, with all tiered topics. It asks no other broker.
 	TieredRoute = ArchiveRoute.With("?" + TieredQuery)
 )
+
+// RefusedQuery is the query key of RefusedRoute.
+const RefusedQuery = "refused"
 
 // TieredQuery is the query key of TieredRoute.
 const TieredQuery = "tiered"

@@ -1,0 +1,111 @@
+package clients_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/serving/drop"
+	"holdfast/tests/harness/brokertest"
+)
+
+// groupWithRefusals returns a group with its history and its refused clients. The group need not exist.
+func groupWithRefusals(t *testing.T, c *kgo.Client, name string) lag.Group {
+	t.Helper()
+	source := lag.Source{Conn: &ops.Conn{Client: c, Clock: clock.Real{}}, Timeout: 10 * time.Second}
+	list := source.Lags(t.Context(), []string{name})
+	if failed := source.FindHistory(t.Context(), list); len(failed) > 0 {
+		t.Fatalf("history of %s: %+v", name, failed)
+	}
+	source.FindRefused(t.Context(), list)
+	return list[0]
+}
+
+func TestOldProtocol_IsNamedUntilTheClientStops(t *testing.T) {
+	withDropRig(t, func(s dropRig) {
+		t := s.T
+		s.Produce(s.c, "orders", 0, 0, 5)
+		old := s.Client(kgo.ClientID("telegraf"), kgo.MaxVersions(kversion.V0_10_2()), kgo.ConsumerGroup("metrics"),
+			kgo.ConsumeTopics("orders"), kgo.Balancers(kgo.RangeBalancer()))
+		time.Sleep(30 * time.Second)
+		ofHealth, ofDoctor := s.clientWarnings()
+		if ofHealth != "" || !strings.Contains(ofDoctor, `old-protocol the brokers refuse client "telegraf"`) {
+			t.Errorf("want only the doctor to name the client; health: %s\ndoctor: %s", ofHealth, ofDoctor)
+		}
+		g := groupWithRefusals(t, s.c, "metrics")
+		if causes := g.Causes(); len(causes) != 1 || causes[0].Reason != lag.ConsumerRefused {
+			t.Errorf("causes = %+v, want only that the consumer is refused", causes)
+		}
+		old.Close()
+		time.Sleep(drop.RefusedFor + time.Second)
+		s.wantClientWarnings(0)
+	})
+}
+
+func TestDeniedConsumer_IsNamedByItsGroupUntilItGetsAccess(t *testing.T) {
+	brokertest.BusyBubble(t, func(t *testing.T) {
+		r := brokertest.NewStandalone(t, 95, "listeners", "PLAINTEXT://"+brokertest.StandaloneAddress+",SASL_PLAINTEXT://broker:9093",
+			"super.users", "User:ANONYMOUS", "offsets.topic.num.partitions", "1")
+		r.MustStart()
+		setup := r.Client()
+		r.CreateTopic(setup, "orders", 1)
+		user := kadm.UpsertSCRAM{User: "ann", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of ann"}
+		if _, err := kadm.NewClient(setup).AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{user}); err != nil {
+			t.Fatal(err)
+		}
+		ann := r.Client(kgo.SeedBrokers("broker:9093"), kgo.ClientID("app"),
+			kgo.SASL(scram.Auth{User: user.User, Pass: user.Password}.AsSha256Mechanism()))
+		(&brokertest.Cluster{T: t}).SetForAll(setup, "security.mode", "enforce")
+		topics, err := kadm.NewClient(setup).ListTopics(t.Context(), "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		lookup := &kmsg.FindCoordinatorRequest{CoordinatorKey: "billing", CoordinatorKeys: []string{"billing"}}
+		join, fetch := kmsg.NewPtrJoinGroupRequest(), kmsg.NewPtrFetchRequest()
+		join.Group = "billing"
+		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", TopicID: topics["orders"].ID,
+			Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
+		group, topic := func() *kadm.ACLBuilder { return kadm.NewACLs().Groups("billing") },
+			func() *kadm.ACLBuilder { return kadm.NewACLs().Topics("orders") }
+		for _, step := range []struct {
+			request kmsg.Request
+			want    string
+			cure    *kadm.ACLBuilder
+		}{
+			{lookup, `FindCoordinator, and the ACLs deny its user Describe on group "billing"`, group().Operations(kadm.OpDescribe)},
+			{join, `JoinGroup, and the ACLs deny its user Read on group "billing"`, group().Operations(kadm.OpRead)},
+			{&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}},
+				"Metadata, and the ACLs deny its user Describe on topic orders", topic().Operations(kadm.OpDescribe)},
+			{fetch, "Fetch, and the ACLs deny its user Read on topic orders", topic().Operations(kadm.OpRead)},
+		} {
+			for range 2 {
+				time.Sleep(15 * time.Second)
+				for _, q := range []kmsg.Request{lookup, step.request} {
+					if _, err := ann.SeedBrokers()[0].Request(t.Context(), q); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			g := groupWithRefusals(t, setup, "billing")
+			if got := g.LastRefusal(); len(g.Refused) != 1 || !strings.Contains(got, step.want) {
+				t.Errorf("the group's refusals: %q, want only %q", got, step.want)
+			}
+			cure := step.cure.Allow("User:ann").AllowHosts("*").ResourcePatternType(kadm.ACLPatternLiteral)
+			if _, err := kadm.NewClient(setup).CreateACLs(t.Context(), cure); err != nil {
+				t.Fatal(err)
+			}
+			if g = groupWithRefusals(t, setup, "billing"); len(g.Refused) > 0 {
+				t.Errorf("after the grant, want no refusal: %s", g.LastRefusal())
+			}
+		}
+	})
+}
