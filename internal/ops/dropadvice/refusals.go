@@ -37,8 +37,8 @@ func ExplainRefusal(r drop.Refusal) Refusal {
 	if r.Group != "" {
 		resource = "group " + strconv.QuoteToGraphic(r.Group)
 	}
-	x.Why = fmt.Sprintf("it sends %s, and the ACLs deny its user %s on %s", request, shell.Visible(r.Permission), resource)
-	x.Fix = "If the client should have access, grant it, or remove the ACL that denies it. A consumer needs Read on its group " +
+	x.Why = fmt.Sprintf("it sends %s, and the ACLs deny its user the %s permission on %s", request, shell.Visible(r.Permission), resource)
+	x.Fix = "If the client should have access, grant it, or remove the ACL that denies it. A consumer needs READ on its group " +
 		"and on its topics. Then restart the clients that have stopped"
 	return x
 }

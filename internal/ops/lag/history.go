@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -69,6 +70,9 @@ func (g *Group) LastRefusal() string {
 	}
 	for _, r := range g.Refused[:min(len(g.Refused), evidenceShown)] {
 		sentences = append(sentences, refusalSentence(r))
+	}
+	if len(g.Refused) > 0 {
+		sentences = append(sentences, dropadvice.ExplainRefusal(g.Refused[0]).Fix+".")
 	}
 	// The text quotes clients, and becomes part of an error, in which backticks mark a command to run.
 	return strings.ReplaceAll(strings.Join(sentences, " "), "`", "'")

@@ -95,7 +95,10 @@ func refusalSentence(r drop.Refusal) string {
 // observeRefusals adds the refusals that the brokers have reported. The first one gives the summary, if there is none yet.
 func (x *Explanation) observeRefusals(all []drop.Refusal) {
 	if len(all) > 0 && x.Summary == "" {
-		x.Summary, x.Remedy = "The brokers refuse "+dropadvice.ExplainRefusal(all[0]).Who, ""
+		x.Summary, x.Remedy = "The ACLs refuse a client that asks for this group", ""
+		if all[0].IsTooOld() {
+			x.Summary = "A consumer cannot fetch, because its protocol version is too old"
+		}
 	}
 	for _, r := range all[:min(len(all), evidenceShown)] {
 		x.observe("%s", refusalSentence(r))

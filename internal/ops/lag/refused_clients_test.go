@@ -14,10 +14,11 @@ func TestCauses_OfClientsThatOtherBrokersRefuse(t *testing.T) {
 		return drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: who, Request: request, TooOld: drop.Versions{Sent: 3, Min: 4}}}
 	}
 	ofGroup := func(name string) drop.Refusal {
-		return drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: other, Permission: "Read", Group: name}}
+		return drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: other, Permission: "READ", Group: name}}
 	}
 	ofTopic := func(who drop.Requester, lookedUp string) drop.Refusal {
-		return drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: who, Permission: "Read", Topic: "t"}, LookedUp: []string{lookedUp}}
+		return drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: who, Permission: "READ", Topic: "t"},
+			LookedUp: []string{lookedUp}}
 	}
 	for name, c := range map[string]struct {
 		p            PartitionLag
@@ -29,11 +30,11 @@ func TestCauses_OfClientsThatOtherBrokersRefuse(t *testing.T) {
 		"a namesake of a working member": {at(0, 99, owned, young, moving), old(member, "Fetch"), "", ""},
 		"an old producer":                {at(0, 100, owned), old(member, "Produce"), "", ""},
 		"an old client elsewhere":        {at(0, 100, owned), old(other, "Fetch"), "", ""},
-		"denied this group":              {at(0, 100, owned), ofGroup("g"), "consumer refused", `Read on group "g"`},
+		"denied this group":              {at(0, 100, owned), ofGroup("g"), "consumer refused", `READ permission on group "g"`},
 		"denied another group":           {at(0, 100, owned), ofGroup("h"), "", ""},
 		"a stranger hides no cause": {at(0, 90, owned, unchanged), ofGroup("g"), "consumer refused, no progress committed",
 			"of user eve"},
-		"denied a topic":             {at(0, 100, owned), ofTopic(other, "g"), "consumer refused", "Read on topic t"},
+		"denied a topic":             {at(0, 100, owned), ofTopic(other, "g"), "consumer refused", "READ permission on topic t"},
 		"denied for another group":   {at(0, 100, owned), ofTopic(other, "h"), "", ""},
 		"a member is tested instead": {at(0, 100, owned), ofTopic(member, "g"), "", ""},
 	} {

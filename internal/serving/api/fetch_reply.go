@@ -151,7 +151,7 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		f.a.complain(&f.request, out.Code, w.Key.Name, "it asked for records")
 	}
 	if out.Code == kafka.ErrTopicAuthorizationFailed {
-		f.a.noteDeniedFetch(&f.request, w.Key.Name)
+		f.a.noteDeniedFetch(&f.request, w.Key)
 	}
 	if f.takesHints() && explains(out.Code) {
 		out.hint = b.hints.byKey(w.Key)

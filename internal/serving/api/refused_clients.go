@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/session"
 )
 
 func (s *sender) requester() drop.Requester {
@@ -47,7 +48,11 @@ func (a *API) noteDeniedGroup(r *Request, op access.Operation, group string) {
 }
 
 // noteDeniedFetch records that the ACLs have refused a fetch.
-func (a *API) noteDeniedFetch(r *Request, topic string) {
+func (a *API) noteDeniedFetch(r *Request, of session.Key) {
+	topic := of.Name
+	if t := a.o.Quorum.Image().Served().TopicByID(of.ID.TopicID); t != nil {
+		topic = t.Name
+	}
 	a.noteDeniedTopic(r.Conn, r.sender(), wire.KeyFetch, access.Read, topic)
 }
 

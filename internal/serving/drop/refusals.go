@@ -18,8 +18,8 @@ const (
 	RefusedFor = 10 * time.Minute
 	// lookupKeptFor exceeds the ten minutes after which librdkafka looks its coordinator up again.
 	lookupKeptFor = 15 * time.Minute
-	// deniedMin is for how long the ACLs must keep refusing a request before it is reported, unless it is a join. That rules
-	// out a tool that is run once.
+	// deniedMin is for how long the ACLs must keep refusing a request before it is reported. That rules out a tool that is
+	// run once. A consumer is reported at once, because it may give up, or not ask again for five minutes.
 	deniedMin = 10 * time.Second
 	// lookupsMax is the most groups that a consumer is taken to look up. A client with more is a monitoring tool.
 	lookupsMax = 8
@@ -50,7 +50,7 @@ type RefusedRequest struct {
 	Permission string `json:"permission,omitempty"`
 	Group      string `json:"group,omitempty"`
 	Topic      string `json:"topic,omitempty"`
-	// IsJoin is true for a request to join Group. Many consumers give up after one refusal of it.
+	// IsJoin is true for a request to join Group.
 	IsJoin bool `json:"join,omitempty"`
 }
 
@@ -191,7 +191,8 @@ func MergeRefusals(parts map[kafka.BrokerID]RefusalPart) RefusalReport {
 		if x.Topic != "" && len(groups[x.Requester]) <= lookupsMax {
 			x.LookedUp = groups[x.Requester]
 		}
-		if x.IsTooOld() || x.IsJoin || x.Last.Sub(x.First) >= deniedMin {
+		isConsumer := x.IsJoin || len(x.LookedUp) > 0
+		if x.IsTooOld() || isConsumer || x.Last.Sub(x.First) >= deniedMin {
 			r.Refusals = append(r.Refusals, x)
 		}
 	}

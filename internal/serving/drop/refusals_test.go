@@ -77,14 +77,14 @@ func TestRefusals_OfATopicNameTheGroupsThatTheClientLookedUp(t *testing.T) {
 	var leader, other RefusedClients
 	now, elsewhere := began.Add(deniedMin), billing
 	elsewhere.Host = "10.0.0.8"
-	for _, at := range []time.Time{began, now} {
-		leader.Note(RefusedRequest{Requester: billing, Topic: "orders"}, nil, at)
-	}
+	denied := RefusedRequest{Requester: billing, Topic: "orders"}
+	leader.Note(denied, nil, began)
 	other.NoteLookup(Lookup{billing, "g"}, now)
 	other.NoteLookup(Lookup{elsewhere, "h"}, now)
-	if got := refusalsAt(now, &leader, &other)[0].LookedUp; !slices.Equal(got, []string{"g"}) {
-		t.Errorf("groups = %q, want only g", got)
+	if got := refusalsAt(now, &leader, &other); len(got) != 1 || !slices.Equal(got[0].LookedUp, []string{"g"}) {
+		t.Errorf("after one refusal: %+v, want one row with only the group g", got)
 	}
+	leader.Note(denied, nil, now)
 	for i := range lookupsMax {
 		other.NoteLookup(Lookup{billing, fmt.Sprint(i)}, now)
 	}

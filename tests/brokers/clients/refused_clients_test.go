@@ -1,6 +1,7 @@
 package clients_test
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +35,9 @@ func TestOldProtocol_IsNamedUntilTheClientStops(t *testing.T) {
 	withDropRig(t, func(s dropRig) {
 		t := s.T
 		s.Produce(s.c, "orders", 0, 0, 5)
-		old := s.Client(kgo.ClientID("telegraf"), kgo.MaxVersions(kversion.V0_10_2()), kgo.ConsumerGroup("metrics"),
+		pinned := kversion.V0_10_2()
+		pinned.SetMaxKeyVersion(kmsg.ApiVersions.Int16(), -1) // Like sarama, it does not ask which versions the broker has.
+		old := s.Client(kgo.ClientID("telegraf"), kgo.MaxVersions(pinned), kgo.ConsumerGroup("metrics"),
 			kgo.ConsumeTopics("orders"), kgo.Balancers(kgo.RangeBalancer()))
 		time.Sleep(30 * time.Second)
 		ofHealth, ofDoctor := s.clientWarnings()
@@ -48,6 +51,32 @@ func TestOldProtocol_IsNamedUntilTheClientStops(t *testing.T) {
 		old.Close()
 		time.Sleep(drop.RefusedFor + time.Second)
 		s.wantClientWarnings(0)
+	})
+}
+
+func TestRequestFailures_CountOldVersionsButNoNegotiation(t *testing.T) {
+	brokertest.BusyBubble(t, func(t *testing.T) {
+		r := brokertest.NewStandalone(t, 96, "admin.listen", brokertest.StandaloneAdminAddress)
+		r.MustStart()
+		for _, q := range []kmsg.Request{&kmsg.ApiVersionsRequest{Version: 99}, &kmsg.FetchRequest{Version: 3},
+			&kmsg.ProduceRequest{Version: 2}} {
+			c, err := r.World.Network.Host("client").Dial(brokertest.StandaloneAddress, time.Second)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err = c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)); err != nil {
+				t.Fatal(err)
+			}
+			brokertest.Settle()
+			_ = c.Close() // The broker may have closed it already.
+		}
+		got := map[string]float64{}
+		for _, m := range r.MetricFamilies()["holdfast_request_failures_total"].GetMetric() {
+			got[m.GetLabel()[0].GetValue()] = brokertest.ValueOf(m)
+		}
+		if want := map[string]float64{"ApiVersions": 0, "Fetch": 1, "Produce": 1}; !maps.Equal(got, want) {
+			t.Errorf("failures = %v, want %v", got, want)
+		}
 	})
 }
 
@@ -74,18 +103,18 @@ func TestDeniedConsumer_IsNamedByItsGroupUntilItGetsAccess(t *testing.T) {
 		join.Group = "billing"
 		fetch.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", TopicID: topics["orders"].ID,
 			Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
-		group, topic := func() *kadm.ACLBuilder { return kadm.NewACLs().Groups("billing") },
-			func() *kadm.ACLBuilder { return kadm.NewACLs().Topics("orders") }
+		group := func(op kadm.ACLOperation) *kadm.ACLBuilder { return kadm.NewACLs().Groups("billing").Operations(op) }
+		topic := func(op kadm.ACLOperation) *kadm.ACLBuilder { return kadm.NewACLs().Topics("orders").Operations(op) }
 		for _, step := range []struct {
 			request kmsg.Request
 			want    string
 			cure    *kadm.ACLBuilder
 		}{
-			{lookup, `FindCoordinator, and the ACLs deny its user Describe on group "billing"`, group().Operations(kadm.OpDescribe)},
-			{join, `JoinGroup, and the ACLs deny its user Read on group "billing"`, group().Operations(kadm.OpRead)},
+			{lookup, `FindCoordinator, and the ACLs deny its user the DESCRIBE permission on group "billing"`, group(kadm.OpDescribe)},
+			{join, `JoinGroup, and the ACLs deny its user the READ permission on group "billing"`, group(kadm.OpRead)},
 			{&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}},
-				"Metadata, and the ACLs deny its user Describe on topic orders", topic().Operations(kadm.OpDescribe)},
-			{fetch, "Fetch, and the ACLs deny its user Read on topic orders", topic().Operations(kadm.OpRead)},
+				"Metadata, and the ACLs deny its user the DESCRIBE permission on topic orders", topic(kadm.OpDescribe)},
+			{fetch, "Fetch, and the ACLs deny its user the READ permission on topic orders", topic(kadm.OpRead)},
 		} {
 			for range 2 {
 				time.Sleep(15 * time.Second)
