@@ -52,6 +52,7 @@
 //	topic_settings.go     removed topic settings: their values in force, and removing at once
 //	tiered.go             the sizes of tiered topics in the store
 //	mirrors.go            the status of mirror links, and calls that manage them
+//	refused_clients.go    the clients that the brokers keep refusing
 //	schemas.go            calls to the schema registry
 //	dropped_records.go    evidence that producers have dropped records
 package ops

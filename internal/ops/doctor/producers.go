@@ -19,8 +19,8 @@ import (
 // producersShown limits how many producers with errors get their own finding in one topic.
 const producersShown = 5
 
-// addProducers adds findings about producer errors and missing topics, and fixes for risky producer settings. It
-// must be called after addWriters.
+// addProducers adds findings about producer errors, missing topics and refused clients, and fixes for risky producer
+// settings. It must be called after addWriters.
 func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []string, hasEvidence bool) {
 	var filter drop.Filter
 	if len(chosen) == 1 {
@@ -63,6 +63,15 @@ func addProducers(ctx context.Context, a *ops.Conn, c *risk.Cluster, chosen []st
 		t.ProducerFindings = append(dropFindings(dropadvice.WithEvidence(all)), adviceOnIdempotence(all)...)
 		addFixes(t.Writers, all)
 	}
+}
+
+// refusedClients returns only advice, so a report that cannot be had does not make the verdict unknown.
+func refusedClients(ctx context.Context, a *ops.Conn) []finding.Finding {
+	r, err := ops.RefusedClients(ctx, a)
+	if err != nil {
+		return nil
+	}
+	return dropadvice.RefusalAdvice(r.Refusals)
 }
 
 func missingTopicFindings(all []drop.MissingTopic) (list []finding.Finding) {

@@ -5,6 +5,6 @@
 // # Invariants
 //
 //  1. Record counts from different kinds of drop evidence are never added together.
-//  2. The text and the fix of a Finding contain no string that a client has chosen.
+//  2. The text and the fix of a producer's Finding contain no string that a client has chosen.
 //  3. Only records that are certainly gone are called dropped. A count of attempts is a number of sends, never of records.
 package dropadvice

@@ -1,29 +1,20 @@
-package doctor
+package dropadvice
 
 import (
-	"context"
 	"fmt"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/ops"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/drop"
-	"holdfast/internal/serving/report"
 )
 
 // refusalsShown limits the findings of each kind about refused clients.
 const refusalsShown = 4
 
-// refusedClients returns advice about the clients that the brokers keep refusing. Anybody can be refused, so this is never
-// a warning. For the same reason, a report that cannot be had does not make the verdict unknown.
-func refusedClients(ctx context.Context, a *ops.Conn) []finding.Finding {
-	r, err := ops.RefusedClients(ctx, a)
-	if err != nil {
-		return nil
-	}
+// RefusalAdvice returns the doctor's findings about refused clients. Anybody can be refused, so none is a warning.
+func RefusalAdvice(all []drop.Refusal) []finding.Finding {
 	var old, denied []drop.Refusal
-	for _, x := range r.Refusals {
+	for _, x := range all {
 		if x.IsTooOld() {
 			old = append(old, x)
 		} else {
@@ -44,7 +35,7 @@ func refusalFindings(kind *finding.Kind, all []drop.Refusal) (list []finding.Fin
 		}
 	}
 	for _, first := range firsts[:min(len(firsts), refusalsShown)] {
-		x := dropadvice.ExplainRefusal(first)
+		x := ExplainRefusal(first)
 		f := finding.Finding{Text: "the brokers refuse " + x.Who, Why: x.Why + " (" + x.When + ")", Fix: x.Fix + "."}
 		if more := clients[withoutClient(first)] - 1; more > 0 {
 			f.Text += ", and " + units.Plural(more, "more client") + " of that user"
@@ -54,7 +45,7 @@ func refusalFindings(kind *finding.Kind, all []drop.Refusal) (list []finding.Fin
 	if more := len(firsts) - len(list); more > 0 {
 		list = append(list, kind.With(finding.Finding{Text: fmt.Sprintf("the brokers refuse further clients (%d more like these)", more),
 			Why: fmt.Sprintf("the doctor names only %d", len(list)),
-			Fix: "GET " + report.RefusedRoute.Path + " on a broker's admin port lists all."}))
+			Fix: "GET /v1/producers?refused on a broker's admin port lists all."}))
 	}
 	return list
 }
