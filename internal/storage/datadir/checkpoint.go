@@ -167,6 +167,8 @@ func (d *Dir) hasManyBusyLogs() bool {
 	return d.whole != nil && len(d.mu.held) > busyTogetherAbove
 }
 
+var errCheckpoint = errors.New("checkpoint failed, because the disk is full or a log failed; trying again later")
+
 // Checkpoint brings everything that is durable in the journal into the segments
 // and gives the ring's space back, now.
 func (d *Dir) Checkpoint(ctx context.Context) error {
@@ -181,7 +183,7 @@ func (d *Dir) Checkpoint(ctx context.Context) error {
 	select {
 	case ok := <-done:
 		if !ok && d.Err() == nil {
-			return errors.New("checkpoint failed, because the disk is full or a log failed; trying again later")
+			return errCheckpoint
 		}
 		return d.Err()
 	case <-ctx.Done():

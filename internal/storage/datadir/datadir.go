@@ -169,7 +169,7 @@ type Dir struct {
 	// changed are logs for which a checkpoint has something to do.
 	changed changedLogs
 	rolled  *rolledLogs
-	eraser  eraser
+	wiper   wiper
 	sweeper slowDeleter
 	// forLogs is what the options of all logs have in common: ten thousand of them share its
 	// functions.
@@ -266,10 +266,10 @@ func Open(o Options) (*Dir, error) {
 	d.mu.unexported = make(map[kafka.TopicPartition]*logState)
 	d.rolled = newRolledLogs(o.Env.FS)
 	d.Tails = Tails{d: d}
-	d.eraser.d, d.eraser.requested = d, signal()
+	d.wiper = wiper{d: d, requested: signal(), asks: make(chan chan error), jobs: make(chan chan error)}
 	d.sweeper = slowDeleter{d: d, queue: make(chan doomed, slowDeletesMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add,
-		Erased: d.eraser.request, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
+		Removing: d.wiper.note, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache = &log.Cache{}
 	d.forLogs.Appended, d.forLogs.Buffers = d.Appended, &log.WriteBuffers{}
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
@@ -391,6 +391,8 @@ func (d *Dir) replay() error {
 	}
 	u := j.Usage()
 	d.mu.noted = u.Next - 1
+	d.wiper.mu.recent.unknown = d.mu.noted > 0 // the last process may have ended before a wipe
+	clock.Signal(d.wiper.requested)
 	d.mu.router.used, d.mu.router.size = u.Used, u.Size
 	d.mu.asideKeys = make(map[journal.Key]bool)
 	for i := range aside {
@@ -520,7 +522,7 @@ func (d *Dir) Close() error {
 	whole := len(d.mu.unread) == 0 || d.mu.settled
 	d.mu.Unlock()
 	if err == nil && whole {
-		err = d.eraser.finish()
+		err = d.wiper.finish()
 	}
 	err = errors.Join(err, d.journal.Close(err == nil && whole))
 	if err == nil && whole {

@@ -39,6 +39,8 @@
 //     order of a log's entries in the journal is the order of its calls.
 //  8. A log that does not open does not keep the ring: its entries are put aside,
 //     durably.
+//  9. Every removal of records is followed by a wipe of the journal, and so is every
+//     start. A wipe zeroes only rounds that were released by rule 3.
 //
 // Locks: mu guards the group that is being filled and the states of the logs. It
 // is never held across I/O or while a partition is called. asideTurn is a turn
@@ -81,7 +83,7 @@
 //	writeback.go  having the disk write segments early
 //	checkpoint.go giving journal space back
 //	index_lag.go  which logs write their index files at a checkpoint
-//	erase.go      what compaction has removed leaves the journal
+//	wipe.go       removed records leave the journal
 //	points.go     recovery points
 //	points_lost.go which logs lack theirs
 //	export.go     the same in Kafka's checkpoint files

@@ -118,7 +118,9 @@ func (d *Dir) Remove(ctx context.Context, list []Removal) error {
 		x.keep, x.named = list[i].Keep || list[i].Stray, list[i].named()
 		if err != nil {
 			failed = append(failed, err)
-			continue
+			if !list[i].Deleted { // The journal entries of a purged topic go even if its directory cannot.
+				continue
+			}
 		}
 		if found {
 			gone = append(gone, x)
@@ -206,6 +208,9 @@ func (d *Dir) discard(list []doomed) error {
 		}
 		if err := d.keepUnread(x); err != nil {
 			return fmt.Errorf("set %s aside: %w", x.dir, err)
+		}
+		if x.key != (journal.Key{}) {
+			d.wiper.note(idOf(x.key), 0)
 		}
 	}
 	// Before the fences: no entry of a log may follow its fence, and a checkpoint keeps the
@@ -467,14 +472,15 @@ func (d *Dir) forgetPointsLocked(key journal.Key) {
 	}
 }
 
-// removeTrash deletes what a crash left of directories that were being deleted.
+// removeTrash deletes what a crash left of directories that were being deleted, and of a copy of journal entries.
 func (d *Dir) removeTrash() error {
 	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", d.o.Dir, err)
 	}
 	for _, e := range entries {
-		if !e.IsDir || !strings.HasSuffix(e.Name, trashSuffix) {
+		isTrash := e.IsDir && strings.HasSuffix(e.Name, trashSuffix)
+		if !isTrash && e.Name != asideName+journal.SavingSuffix {
 			continue
 		}
 		if err := d.o.Env.FS.RemoveAll(path.Join(d.o.Dir, e.Name)); err != nil {

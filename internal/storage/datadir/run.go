@@ -16,6 +16,7 @@ func (d *Dir) start() {
 	d.group.Go(d.runSpace)
 	d.group.Go(d.runWriteback)
 	d.group.Go(d.sweeper.run)
+	d.group.Go(d.wiper.run)
 }
 
 // runFlush is the goroutine of the flush rounds. Nothing on its path waits for a
@@ -82,8 +83,6 @@ const checkpointRetryMax = 2 * time.Second
 func (d *Dir) runCheckpoint() {
 	t := d.o.Env.Clock.NewTimer(checkpointEvery)
 	defer t.Stop()
-	erase := d.o.Env.Clock.NewTimer(eraseAfter)
-	defer erase.Stop()
 	// pause is the time until a failed checkpoint is repeated, or 0 if the last one succeeded.
 	var pause time.Duration
 	failed := func() {
@@ -108,11 +107,8 @@ func (d *Dir) runCheckpoint() {
 		case done := <-d.asks:
 			done <- d.upkeep(true)
 			continue
-		case <-d.eraser.requested:
-			erase.Reset(eraseAfter)
-			continue
-		case <-erase.C():
-			d.eraser.erase()
+		case done := <-d.wiper.jobs:
+			done <- d.wiper.overwrite()
 			continue
 		case <-t.C():
 			all = true

@@ -41,11 +41,11 @@ func (d *Dir) EndRound() {
 }
 
 // Upkeep looks at the ring once, as the goroutine of checkpoints does. With all,
-// every log is checkpointed, and the journal is erased if that is due.
+// every log is checkpointed, and the journal is wiped if that is due.
 func (d *Dir) Upkeep(all bool) bool {
 	d.mustStep()
-	if all {
-		d.eraser.erase()
+	if all && d.wiper.mark() {
+		_ = d.wiper.wipe() // what is left stays marked
 	}
 	ok := d.upkeep(all)
 	if ok && all && d.Err() == nil {

@@ -8,13 +8,16 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
+// SavingSuffix follows the name of the file that Save is writing. A crash may leave that file, which nobody needs.
+const SavingSuffix = ".saving"
+
 // Save writes a file that holds just these entries, in the format of a ring, and
 // moves it to o.Name: a crash leaves the old file or the new one. It is for
 // entries that nobody can take over now and that must not block a ring.
 func Save(o Options, entries []Entry) error {
 	rounds := split(entries)
 	final := o.Name
-	o.Name, o.Size, o.tiny = final+".saving", ringStart+RoundMax, false
+	o.Name, o.Size, o.tiny = final+SavingSuffix, ringStart+RoundMax, false
 	for _, r := range rounds {
 		o.Size += r.Bytes()
 	}
@@ -37,7 +40,7 @@ func Save(o Options, entries []Entry) error {
 		err = o.FS.SyncDir(path.Dir(final))
 	}
 	if err != nil {
-		return fmt.Errorf("save journal entries: %w", err)
+		return fmt.Errorf("save journal entries: %w", errors.Join(err, o.FS.RemoveAll(o.Name)))
 	}
 	return nil
 }

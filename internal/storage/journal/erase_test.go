@@ -3,6 +3,7 @@ package journal
 import (
 	"bytes"
 	"errors"
+	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,7 +14,7 @@ import (
 
 func eraseAll(j *Journal) (err error) {
 	for at, done := int64(0), false; !done && err == nil; {
-		at, done, err = j.Erase(at)
+		at, done, err = j.Erase(at, math.MaxUint64)
 	}
 	return err
 }

@@ -69,6 +69,7 @@ type Journal struct {
 		used    int64 // bytes of live rounds
 		rounds  int64
 		written int64
+		zeroed  int64
 		// writing is where a round is being written. erased is closed when erasing is done with.
 		writing, erasing span
 		erased           chan struct{}
@@ -194,7 +195,7 @@ func (j *Journal) Release(upTo uint64) error {
 	defer j.mu.Unlock()
 	for _, l := range j.mu.live[:n] {
 		j.mu.used -= l.end - l.pos
-		j.remains.mark(span{l.pos, l.end}, true)
+		j.remains.mark(span{l.pos, l.end}, l.seq)
 	}
 	j.mu.live = append(j.mu.live[:0], j.mu.live[n:]...)
 	j.mu.tail = tail
@@ -208,6 +209,7 @@ type Usage struct {
 	Oldest, Next uint64 // equal when no round is live
 	Rounds       int64  // committed since the journal was opened
 	Written      int64  // bytes of them
+	Erased       int64  // bytes that Erase has written
 }
 
 // Usage returns the state of the ring.
@@ -215,7 +217,7 @@ func (j *Journal) Usage() Usage {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	u := Usage{Used: j.mu.used, Size: j.mu.size - ringStart,
-		Oldest: j.mu.next, Next: j.mu.next, Rounds: j.mu.rounds, Written: j.mu.written}
+		Oldest: j.mu.next, Next: j.mu.next, Rounds: j.mu.rounds, Written: j.mu.written, Erased: j.mu.zeroed}
 	if len(j.mu.live) > 0 {
 		u.Oldest = j.mu.live[0].seq
 	}

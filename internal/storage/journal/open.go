@@ -179,7 +179,7 @@ func (j *Journal) open() (Replayed, error) {
 	}
 	r, err := j.look()
 	if err == nil {
-		j.remains.mark(span{ringStart, j.mu.size}, true) // nobody remembers what was erased
+		j.remains.mark(span{ringStart, j.mu.size}, anyRound) // nobody remembers what was erased
 		err = j.settle()
 	}
 	if err != nil || j.o.Plants(mutantCleanStays) {

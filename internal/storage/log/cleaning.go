@@ -89,7 +89,6 @@ func (c Cleaning) Check() error {
 // records lie below the offset `used`. The parameter `reaped` is the offset after the highest removed tombstone or
 // marker, or 0 if none was removed. Both offsets are made durable before the swap.
 func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
-	defer c.l.requestErase() // also after an error, because the segments may have been swapped
 	return r.replace(permit.Compaction, reaped > 0, func() error {
 		if err := c.Check(); err != nil {
 			return err
@@ -105,12 +104,6 @@ func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
 		x.Last.Current = false
 		return c.l.storeLedger(x)
 	})
-}
-
-func (l *Log) requestErase() {
-	if l.erased != nil {
-		l.erased()
-	}
 }
 
 // Finish durably records the result of the round by applying `edit` to the compaction ledger.

@@ -26,5 +26,10 @@ func (l *Log) grantReleased(cause permit.Cause, from, to kafka.Offset, released 
 	if (cause == permit.RetentionMs || cause == permit.RetentionBytes) && to > l.ReleasedEnd(released) {
 		return permit.Permit{}, errUnread
 	}
-	return l.fsys.Grant(permit.Removal{Topic: l.topic, ID: l.id(), From: from, To: to, Cause: cause})
+	allowed, err := l.fsys.Grant(permit.Removal{Topic: l.topic, ID: l.id(), From: from, To: to, Cause: cause})
+	// Segments below the log start were reported when it rose.
+	if err == nil && l.removing != nil && from < to && cause != permit.BelowStart {
+		l.removing(l.id(), from)
+	}
+	return allowed, err
 }

@@ -27,7 +27,6 @@ func (l *Log) recoverLedger(r *Report) error {
 	if !l.disk.identity.Compacted {
 		return nil
 	}
-	l.requestErase() // the previous process may have stopped before erasing the journal
 	x, err := logfile.ReadLedger(l.fsys, l.dir, l.key)
 	if _, lost := errors.AsType[*CorruptionError](err); lost {
 		r.Rebuilt = append(r.Rebuilt, logfile.NameLedger)

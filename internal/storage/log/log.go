@@ -85,9 +85,9 @@ type Options struct {
 	// Changed, when set, is told that the next checkpoint has something to do, once until that
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
-	// Erased, when set, is told that compaction has removed records, of which the journal may have
-	// copies; also by Open, if it has ever. It must not wait, nor call the log.
-	Erased func()
+	// Removing, when set, is told before records are removed, with the lowest of their offsets, because
+	// the journal may have copies. It must not wait, nor call the log.
+	Removing func(id kafka.TopicIDPartition, from kafka.Offset)
 	// Believed, when set, returns the highest recovery point that the next Open may be given. A
 	// cut is remembered as long as that speaks of what is gone. It must not call the log.
 	Believed func(journal.Key) kafka.Offset
@@ -153,8 +153,8 @@ type Log struct {
 	allAppended func() int64
 
 	pieces   *atomic.Int64
-	told     func(*Log) // Options.Changed
-	erased   func()     // see Options
+	told     func(*Log)                                 // Options.Changed
+	removing func(kafka.TopicIDPartition, kafka.Offset) // see Options
 	believed func(journal.Key) kafka.Offset
 	clock    clock.Clock
 	opened   time.Time
@@ -232,7 +232,7 @@ type Log struct {
 
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, told: o.Changed, clock: o.Clock,
-		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
+		dir: o.Dir, key: o.Key, removing: o.Removing, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, buffers: o.Buffers, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
 	l.stamp, l.allAppended = o.Stamp, o.Appended
 	if l.cache = o.Cache; l.cache == nil {
