@@ -171,21 +171,21 @@ var errCheckpoint = errors.New("checkpoint failed, because the disk is full or a
 
 // Checkpoint brings everything that is durable in the journal into the segments
 // and gives the ring's space back, now.
-func (d *Dir) Checkpoint(ctx context.Context) error {
-	done := make(chan bool, 1)
+func (d *Dir) Checkpoint(ctx context.Context) error { return d.ask(ctx, d.asks) }
+
+// ask sends a request to one of the directory's goroutines, and waits for the answer.
+func (d *Dir) ask(ctx context.Context, requests chan<- chan error) error {
+	done := make(chan error, 1)
 	select {
-	case d.asks <- done:
+	case requests <- done:
 	case <-d.ctx.Done():
 		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	select {
-	case ok := <-done:
-		if !ok && d.Err() == nil {
-			return errCheckpoint
-		}
-		return d.Err()
+	case err := <-done:
+		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -151,11 +151,11 @@ type Dir struct {
 	// bulkKick: something came into the bulk lane. bulkTurn, of capacity 1, is held
 	// while one of its groups is synced and journaled. bulkDone: its goroutine has ended.
 	bulkKick, bulkTurn, bulkDone chan struct{}
-	wanted                       chan struct{}  // look at the ring
-	freed                        chan struct{}  // the ring has space again, or the directory stopped
-	doubt                        chan struct{}  // look at the free space
-	send                         chan struct{}  // some log has much that the disk has not begun with
-	asks                         chan chan bool // for a checkpoint now; not buffered
+	wanted                       chan struct{}   // look at the ring
+	freed                        chan struct{}   // the ring has space again, or the directory stopped
+	doubt                        chan struct{}   // look at the free space
+	send                         chan struct{}   // some log has much that the disk has not begun with
+	asks                         chan chan error // for a checkpoint now; not buffered
 	// asideTurn is held while the file of entries put aside is changed.
 	asideTurn chan struct{}
 	// pointsTurn is held while the file of recovery points is written.
@@ -258,7 +258,8 @@ func Open(o Options) (*Dir, error) {
 	if o.syncAllAbove == 0 {
 		o.syncAllAbove = syncAllAbove
 	}
-	d := &Dir{o: o, kick: signal(), turn: signal(), send: signal(), wanted: signal(), freed: signal(), doubt: signal(), asideTurn: signal(), pointsTurn: signal(), asks: make(chan chan bool)}
+	d := &Dir{o: o, kick: signal(), turn: signal(), send: signal(), wanted: signal(), freed: signal(), doubt: signal(),
+		asideTurn: signal(), pointsTurn: signal(), asks: make(chan chan error)}
 	d.bulkKick, d.bulkTurn, d.bulkDone = signal(), make(chan struct{}, 1), make(chan struct{})
 	d.mu.queue, d.mu.bulk = newRoundQueue(), &group{}
 	d.mu.logs, d.mu.byKey = make(map[*log.Log]*logState), make(map[journal.Key]*logState)

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -105,7 +106,11 @@ func (d *Dir) runCheckpoint() {
 			}
 			continue
 		case done := <-d.asks:
-			done <- d.upkeep(true)
+			if d.upkeep(true) {
+				done <- d.Err()
+			} else {
+				done <- cmp.Or(d.Err(), errCheckpoint)
+			}
 			continue
 		case done := <-d.wiper.jobs:
 			done <- d.wiper.overwrite()

@@ -97,25 +97,13 @@ func (d *Dir) Unwiped() (from map[kafka.TopicIDPartition]kafka.Offset, unknown b
 // WipeJournal wipes now what Unwiped reports, and returns when that is durable. Concurrent callers share one wipe. After an
 // error, Unwiped says what is left. It needs a directory that is not stepped.
 func (d *Dir) WipeJournal(ctx context.Context) error {
-	done := make(chan error, 1)
-	select {
-	case d.wiper.asks <- done:
-	case <-d.ctx.Done():
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
+	err := d.ask(ctx, d.wiper.asks)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := len(d.mu.asideKeys); err == nil && n > 0 {
+		return fmt.Errorf("%s keeps the records of logs that do not open (%d); repair them, or purge their topics", asideName, n)
 	}
-	select {
-	case err := <-done:
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		if n := len(d.mu.asideKeys); err == nil && n > 0 {
-			return fmt.Errorf("%s keeps the records of logs that do not open (%d); repair them, or purge their topics", asideName, n)
-		}
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return err
 }
 
 // note schedules a wipe for the records of a log from an offset on. It implements log.Options.Removing.
@@ -130,40 +118,34 @@ func (w *wiper) run() {
 	d := w.d
 	t := d.o.Env.Clock.NewTimer(wipeAfter)
 	defer t.Stop()
-	t.Stop()
 	var last time.Time
-	for requested := w.requested; ; {
+	for isDue := false; ; {
 		var callers []chan error
 		select {
 		case <-d.ctx.Done():
 			return
-		case <-requested:
-			if w.mark() {
-				requested = nil
+		case <-w.requested:
+			if !isDue && w.mark() {
+				isDue = true
 				t.Reset(max(wipeAfter, last.Add(wipeEvery).Sub(d.o.Env.Clock.Now())))
 			}
 			continue
 		case done := <-w.asks:
 			callers = w.gather(done)
-			if !w.mark() {
-				answer(callers, nil)
-				continue
-			}
-			t.Stop()
+			isDue = w.mark()
 		case <-t.C():
 		}
-		err := w.wipe()
-		if err != nil && d.Err() == nil {
-			clock.Signal(w.requested)
+		var err error
+		if isDue {
+			err = w.wipe()
+			isDue, last = false, d.o.Env.Clock.Now()
 		}
-		requested, last = w.requested, d.o.Env.Clock.Now()
-		answer(callers, err)
-	}
-}
-
-func answer(callers []chan error, err error) {
-	for _, done := range callers {
-		done <- err
+		if d.Err() == nil {
+			clock.Signal(w.requested) // for what has failed, or was removed since the mark
+		}
+		for _, done := range callers {
+			done <- err
+		}
 	}
 }
 
@@ -203,18 +185,12 @@ func (w *wiper) barrier() error {
 
 // wipe takes the marked removals out of the journal.
 func (w *wiper) wipe() error {
-	done := make(chan error, 1)
+	overwrite := func() error { return w.d.ask(context.Background(), w.jobs) }
 	if w.d.o.Stepped {
-		done <- w.overwrite()
-	} else {
-		select {
-		case w.jobs <- done:
-		case <-w.d.ctx.Done():
-			return ErrClosed
-		}
+		overwrite = w.overwrite
 	}
-	// Blocks that a round is being written to were not zeroed.
-	if err := cmp.Or(<-done, w.barrier()); err != nil {
+	// The barrier is for blocks that were not zeroed because a round is being written to them.
+	if err := cmp.Or(overwrite(), w.barrier()); err != nil {
 		return fmt.Errorf("wipe the journal: %w", err)
 	}
 	w.mu.Lock()
@@ -237,8 +213,7 @@ func (w *wiper) overwrite() error {
 	if err := d.Err(); err != nil {
 		return err
 	}
-	err := w.zero(w.yield)
-	switch {
+	switch err := w.zero(w.yield); {
 	case err != nil:
 		return err
 	case !ok:
