@@ -147,12 +147,32 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 		isNext := exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old)
 		if isNext && !keepsDamage(old, m, d.image.Tier(m.ID)) && isWellFormed(m) && d.suitsTier(&m) {
 			seen[m.ID] = true
+			d.carryOver(old, &m)
 			d.emit(&m)
 			d.noteRewrite(old, &m)
 			d.noteRepair(old, &m)
 		}
 	}
 	return Reply{}, nil
+}
+
+// carryOver sets the fields that the controller maintains in the manifest `m`, which follows `old`. `old` may be nil.
+func (d *decision) carryOver(old, m *meta.Manifest) {
+	m.Lowered, m.WantedCleaned, m.WantedReaped = 0, 0, 0
+	if d.image.FeatureLevel() < meta.LevelRelease080 {
+		m.Cleaned, m.Reaped = 0, 0
+		return
+	}
+	if old == nil {
+		return
+	}
+	m.Lowered = old.Lowered
+	if m.Cleaned < old.Cleaned || m.Reaped < old.Reaped || m.Start < old.Start {
+		m.Lowered = m.Version
+	}
+	if m.Break == old.Break { // After a break, the same offsets may have other records.
+		m.WantedCleaned, m.WantedReaped = old.WantedCleaned, old.WantedReaped
+	}
 }
 
 // keepsDamage reports whether the new manifest m may still list an object that is known to be damaged. The previous
@@ -168,7 +188,8 @@ func keepsDamage(old *meta.Manifest, m meta.Manifest, tier *meta.Tier) bool {
 // isWellFormed reports whether all fields of the manifest are within the ranges that the metadata format can store.
 func isWellFormed(m meta.Manifest) bool {
 	return (m.State == meta.Following || m.State == meta.Excluded) && 0 <= m.Start && m.Start <= m.End &&
-		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0 && m.Kept >= 0
+		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0 && m.Kept >= 0 &&
+		m.Cleaned >= 0 && m.Reaped >= 0
 }
 
 func (c DistrustManifests) decide(d *decision) (Reply, error) {

@@ -112,6 +112,17 @@ type Manifest struct {
 	// Kept is the offset below which a tiered partition has kept its chunks at the last Break, or at the last claim of
 	// the archive. From Kept on, older chunks may have other records.
 	Kept kafka.Offset `json:"Kept,omitzero"`
+	// The manifest has no value that a record below the offset Cleaned supersedes, and no tombstone below the offset
+	// Reaped. Both are fixed when a whole upload begins. These and the following fields are 0 below LevelRelease080.
+	Cleaned kafka.Offset `json:"Cleaned,omitzero"`
+	Reaped  kafka.Offset `json:"Reaped,omitzero"`
+	// Lowered is the last manifest version whose Cleaned, Reaped or Start was lower than its predecessor's, or 0. The
+	// controller sets it.
+	Lowered int64 `json:"Lowered,omitzero"`
+	// WantedCleaned and WantedReaped are the values of Cleaned and Reaped that a requested compaction has asked a
+	// whole upload to reach. The controller sets them.
+	WantedCleaned kafka.Offset `json:"WantedCleaned,omitzero"`
+	WantedReaped  kafka.Offset `json:"WantedReaped,omitzero"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of

@@ -48,6 +48,9 @@ func (x *Restore) version() uint8 {
 }
 
 func (m *Manifest) version() uint8 {
+	if m.Cleaned != 0 || m.Reaped != 0 || m.Lowered != 0 || m.WantedCleaned != 0 || m.WantedReaped != 0 {
+		return 4
+	}
 	if m.OldestAge != 0 || m.Kept != 0 {
 		return 3
 	}
@@ -116,6 +119,9 @@ func (m *Manifest) body(dst []byte) []byte {
 	if m.version() >= 3 {
 		dst = appendNaturals(bin.AppendVarlong(dst, int64(m.OldestAge)), m.Chunks, int64(m.Kept))
 	}
+	if m.version() >= 4 {
+		dst = appendNaturals(dst, int64(m.Cleaned), int64(m.Reaped), m.Lowered, int64(m.WantedCleaned), int64(m.WantedReaped))
+	}
 	return dst
 }
 
@@ -130,6 +136,10 @@ func decodeManifest(version uint8, r *bin.Reader) *Manifest {
 	}
 	if version >= 3 {
 		m.OldestAge, m.Chunks, m.Kept = timestamp(r), natural(r), kafka.Offset(natural(r))
+	}
+	if version >= 4 {
+		m.Cleaned, m.Reaped, m.Lowered = kafka.Offset(natural(r)), kafka.Offset(natural(r)), natural(r)
+		m.WantedCleaned, m.WantedReaped = kafka.Offset(natural(r)), kafka.Offset(natural(r))
 	}
 	if r.OK() && (m.version() != version || m.State == PartlyDamaged && m.DamageCount == 0) {
 		r.Fail(errValue)

@@ -89,7 +89,7 @@ var kinds = map[Kind]kindSpec{
 	KindRemoveLink:       newKind("remove-link", decodeRemoveLink, (*applier).applyRemoveLink, LevelMirrors),
 	KindMirror:           newKind("mirror", decodeMirror, (*applier).applyMirror, LevelMirrors, LevelCutover),
 	KindArchive:          newKind("archive", decodeArchive, ofBackup, LevelArchive, LevelTiering),
-	KindManifest:         newKind("manifest", decodeManifest, ofBackup, LevelArchive, LevelSound, LevelTiering),
+	KindManifest:         newKind("manifest", decodeManifest, ofBackup, LevelArchive, LevelSound, LevelTiering, LevelRelease080),
 	KindPoint:            newKind("point", decodePoint, ofBackup, LevelArchive, LevelSound),
 	KindRemovePoint:      newKind("remove-point", decodeRemovePoint, ofBackup, LevelArchive),
 	KindRetired:          newKind("retired", decodeRetired, ofBackup, LevelArchive),

@@ -149,7 +149,8 @@ const LevelFailover FeatureLevel = 33
 // read these records, and would drop other entries from the ledger.
 const LevelEmptyTopics FeatureLevel = 34
 
-// LevelRelease080 is the level of release 0.8.0. A cluster that has finalised it cannot go back to 0.7.0.
+// LevelRelease080 is the level of release 0.8.0. A cluster that has finalised it cannot go back to 0.7.0. It allows
+// a manifest to say how far its records are compacted, and a compaction to request a new upload.
 const LevelRelease080 FeatureLevel = 35
 
 // Cluster is the first fact of a cluster.

@@ -74,6 +74,7 @@ func (c Coverage) Evaluate(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partit
 	p = Partition{From: start, To: start}
 	if m != nil {
 		p.Version, p.Manifest, p.Break, p.Kept = m.Version, ObjectOf(m), m.Break, m.Kept
+		p.Cleaned, p.Reaped = m.Cleaned, m.Reaped
 		// The log has diverged since the restore point began, so the recorded start offset may belong to the old
 		// log.
 		if p.From = max(start, m.Start); m.Break != breakOf(c.Before) {

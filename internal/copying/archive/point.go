@@ -118,6 +118,9 @@ type Partition struct {
 	OldestAge kafka.Timestamp `json:"oldest_age,omitzero"`
 	// Kept is meta.Manifest.Kept.
 	Kept kafka.Offset `json:"kept,omitzero"`
+	// Cleaned and Reaped are the fields of the same names in meta.Manifest.
+	Cleaned kafka.Offset `json:"cleaned,omitzero"`
+	Reaped  kafka.Offset `json:"reaped,omitzero"`
 	// MatchesLog is true for a tiered partition whose leader's log had the same records as the manifest.
 	MatchesLog bool `json:"matches_log,omitzero"`
 }

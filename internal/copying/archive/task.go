@@ -16,6 +16,9 @@ type LogState struct {
 	Matches                  bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
 	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
 
+	// Progress is zero while the feature level does not allow a manifest to record it.
+	Progress compaction.Progress
+
 	// Start is the log start offset that clients see, and LocalStart is the start of the log on the disk.
 	LocalStart kafka.Offset
 	// Tiered is true if the partition has a meta.Tier record. The manifest may have the only copy of the offsets
@@ -191,7 +194,7 @@ func (t Task) TargetEnd(chunks int, state compaction.PeerState, logEnd kafka.Off
 // as the offsets, size and checksum, are left for the upload to fill in.
 func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifest, now kafka.Timestamp) meta.Manifest {
 	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
-		Whole: version, WholeAt: now, Used: t.Log.used()}
+		Whole: version, WholeAt: now, Used: t.Log.used(), Cleaned: t.Log.Progress.Cleaned, Reaped: t.Log.Progress.Reaped}
 	if m != nil {
 		next.Break, next.DamageCount = m.Break, m.DamageCount
 	}
@@ -201,6 +204,10 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 		return next
 	case t.Action == Extend:
 		next.Whole, next.WholeAt, next.Used = m.Whole, m.WholeAt, m.Used
+		next.Cleaned, next.Reaped = m.Cleaned, m.Reaped
+		if t.From < m.End || m.State != meta.Following { // Old chunks are replaced, perhaps from a less compacted log.
+			next.Cleaned, next.Reaped = min(m.Cleaned, t.Log.Progress.Cleaned), min(m.Reaped, t.Log.Progress.Reaped)
+		}
 	}
 	if !t.Log.Matches {
 		next.Break = version

@@ -57,6 +57,21 @@ func (l Ledger) Equal(o Ledger) bool {
 		slices.Equal(l.Waiting, o.Waiting)
 }
 
+// Progress says which records are certainly gone from a log. It has no value that a record below the offset Cleaned
+// supersedes, and no tombstone below the offset Reaped.
+type Progress struct{ Cleaned, Reaped kafka.Offset }
+
+// Progress returns what is gone from the log, whose start offset is `start`. SupersedeEnd and Reaped do not say that: they
+// are stored before a round swaps its segments, and a replica may only have inherited them.
+func (l Ledger) Progress(start kafka.Offset) Progress {
+	cleaned := max(l.Cleaned, min(start, l.SupersedeEnd))
+	reaped := min(l.Reaped, cleaned)
+	if waiting := clipRanges(l.Waiting, start, reaped); len(waiting) > 0 {
+		reaped = waiting[0].From
+	}
+	return Progress{Cleaned: cleaned, Reaped: reaped}
+}
+
 // WorstCaseLedger returns the state to assume for a log whose ledger file is unreadable: any record below the log
 // end offset `end` may have been removed.
 func WorstCaseLedger(end kafka.Offset) Ledger { return Ledger{SupersedeEnd: end, Reaped: end} }
