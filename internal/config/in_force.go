@@ -35,6 +35,12 @@ func (d InvalidSetting) String() string {
 	return d.Err.Error() + "; retention and compaction are stopped where it applies, until it is corrected or removed"
 }
 
+// PausesDeletion reports whether the setting stops retention and compaction in a topic with the given own settings.
+func (d InvalidSetting) PausesDeletion(overrides map[string]string) bool {
+	_, overridden := overrides[d.defaultOf]
+	return !d.Resolved && !overridden
+}
+
 // safestValues replace stored values that do not parse. Falling back to the configuration file or the built-in
 // default could give a weaker guarantee than the operator intended.
 var safestValues = map[string]string{
@@ -118,10 +124,7 @@ func (b *Broker) InvalidSettings() []InvalidSetting { return b.doubts }
 // only the topic's own settings; see InvalidSettings for the broker's.
 func (b *Broker) TopicInForce(overrides map[string]string) (Topic, []InvalidSetting) {
 	t, problems := resolveTopic(b, overrides)
-	applies := func(d InvalidSetting) bool {
-		_, overridden := overrides[d.defaultOf]
-		return !d.Resolved && !overridden
-	}
+	applies := func(d InvalidSetting) bool { return d.PausesDeletion(overrides) }
 	if b.held != "" || slices.ContainsFunc(problems, applies) || slices.ContainsFunc(b.doubts, applies) {
 		t.pauseDeletion()
 	}

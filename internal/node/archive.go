@@ -28,7 +28,8 @@ func (n *Node) buildArchive() {
 		Damaged: func(ctx context.Context, d restoresvc.Damage) { n.archiver.ReportRestoreDamage(ctx, d) }})
 	n.archiver = archivesvc.New(archivesvc.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
 		Groups: n.coord, Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
-		Removals: n.notices, Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }, TierWork: n.tierWork, Memory: n.o.Memory})
+		Removals: n.notices, Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }, TierWork: n.tierWork, Memory: n.o.Memory,
+		IsCompacting: n.isCompacting})
 	stores.Metadata = n.archiver
 }
 

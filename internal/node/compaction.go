@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
 )
 
@@ -29,3 +30,9 @@ func (n *Node) lateCompaction() string {
 }
 
 func (n *Node) fillCleaner(v *admin.View) { v.Cleaner = admin.Cleaner(n.cleaner.Counts()) }
+
+// isCompacting implements archivesvc.Options.IsCompacting.
+func (n *Node) isCompacting(p *partition.Partition) bool {
+	report, _ := n.cleaner.Report(p)
+	return report.Busy
+}

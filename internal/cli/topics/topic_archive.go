@@ -85,3 +85,23 @@ func (a *App) noteArchivedCopy(ctx context.Context) {
 		a.Talk("What was backed up stays in the archive until its restore points expire; `%s` shows them.", commandHere(a, "archive list"))
 	}
 }
+
+// noteSplitChunks says which offsets below the log start offsets `starts` stay in new restore points.
+func (a *App) noteSplitChunks(ctx context.Context, topic string, starts map[kafka.PartitionIndex]kafka.Offset) {
+	if a.archiveOutline(ctx).Archive == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
+	defer cancel()
+	call := archivecall.Call{Kind: archivecall.PreviewTrim, Trim: archivecall.Trim{Topic: topic, Starts: starts}}
+	answer, err := ops.CallArchive(ctx, a.Conn, call)
+	if err != nil {
+		a.Talk("The backup keeps trimmed records whose stored object also has a later record. Their offsets are unknown: %s",
+			display.Clean(err.Error()))
+		return
+	}
+	for _, c := range answer.SplitChunks {
+		a.Talk("partition %d: the trimmed offsets %d to %d stay in the backup store until the log start reaches %d, "+
+			"because their object also has later records", c.Partition, c.From, c.Start-1, c.To)
+	}
+}

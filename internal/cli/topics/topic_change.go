@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
 )
 
 type TopicAlter struct {
@@ -314,7 +315,12 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 		return t.Refusal
 	}
 	a.warner().trim(t, o.force)
+	starts := map[kafka.PartitionIndex]kafka.Offset{}
 	if o.dryRun || t.IsEmpty() {
+		for _, s := range t.Steps {
+			starts[kafka.PartitionIndex(s.Partition)] = kafka.Offset(max(s.Start, s.Target))
+		}
+		a.noteSplitChunks(ctx, topic, starts)
 		return a.resultsHere(list, nil)
 	}
 	question := fmt.Sprintf("Deleting %s %s of %s on %s cannot be undone.",
@@ -333,8 +339,10 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 			list[i].Partition = &r.Partition
 		case r.Records() > 0:
 			list[i].Result, list[i].Detail = "trimmed", fmt.Sprintf("begins at %d", r.LogStart)
+			starts[kafka.PartitionIndex(r.Partition)] = kafka.Offset(r.LogStart)
 		}
 	}
+	a.noteSplitChunks(ctx, topic, starts)
 	return a.resultsHere(list, plan.FirstError(results, nil))
 }
 
@@ -346,4 +354,7 @@ A partition is never trimmed beyond the start of an open transaction: end and @T
 there. A transaction that has ended may be cut in two, and readers then get its later part.
 
 A trim never deletes records that a group in the topic's retention.groups has not committed. --force
-does, and works while the group's coordinator or the controller is down.`
+does, and works while the group's coordinator or the controller is down.
+
+Restore points keep trimmed records until they expire. A stored object that also has a later record
+stays in new restore points too; the command tells administrators which offsets that affects.`

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/storage/compaction"
 )
 
 const topicCompactLong = `Every replica closes its active segment and compacts its log, whatever min.cleanable.dirty.ratio
@@ -28,6 +29,11 @@ says. The command waits until all have done so; after Ctrl-C they go on.
 The topics need cleanup.policy=compact, and you need permission to delete their records. Records
 that are younger than min.compaction.lag.ms stay, and so do tombstones until delete.retention.ms is
 over. The last record of a partition always stays. A pattern chooses only compacted topics.
+
+While compaction is paused, as after a restore, the command fails and says when the pause ends.
+
+If the backup has values or tombstones that compaction has removed, their partitions are uploaded
+again in the background. Older restore points keep those records until they expire.
 
 --dry-run works for any topic.`
 
@@ -133,8 +139,13 @@ const (
 	compactPollMax   = time.Second
 )
 
-// compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish.
-// Other replicas compact once they have caught up.
+// pausedError is the error of compactTopic for a topic whose compaction is paused.
+type pausedError struct{ *compaction.Pause }
+
+func (e *pausedError) Error() string { return display.Clean(e.String() + ". " + e.Ending) }
+
+// compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish and
+// have asked for a new backup upload. Other replicas compact once they have caught up.
 func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
 	_, ends := plan.OffsetRanges(ctx, a.Client, d)
 	todo := map[plan.Replica]int64{}
@@ -162,6 +173,8 @@ func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (
 		clear(ask)
 		for _, r := range reports {
 			switch {
+			case r.Pause != nil:
+				return "", "", &pausedError{r.Pause}
 			case r.Stuck:
 				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, display.Clean(r.State))
 			case r.Busy:

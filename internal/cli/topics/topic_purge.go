@@ -67,12 +67,13 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 				timeText(t.DeletedAt))}
 	}
 	if o.dryRun {
+		o.noteRemains(ctx)
 		return o.resultsHere(list, nil)
 	}
 	for _, r := range list {
 		o.Talk("%s: %s", display.Clean(r.Topic), r.Detail)
 	}
-	o.noteArchivedCopy(ctx)
+	o.noteRemains(ctx)
 	question := fmt.Sprintf("Purging %s with %s on %s%s cannot be undone.",
 		units.Plural(len(list), "deleted topic"), units.Size(bytes), o.Target, inStore)
 	if err := o.Confirm(o.yes, question); err != nil {
@@ -96,6 +97,13 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 		list[i].ID = t.ID
 	}
 	return o.resultsHere(list, firstErr)
+}
+
+// noteRemains names the copies of a topic's records that a purge does not delete.
+func (o *topicPurge) noteRemains(ctx context.Context) {
+	o.Talk("A purge leaves set-aside records in holdfast.kept, and in stray and damaged directories; " +
+		"`holdfast topic erase --check` lists them.")
+	o.noteArchivedCopy(ctx)
 }
 
 // send purges the topics and returns the responses by topic id. The broker refuses to purge a topic that has been

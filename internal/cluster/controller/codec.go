@@ -104,6 +104,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"ReportDiverged":      decodeBody[ReportDiverged],
 	"ReportLost":          decodeBody[ReportLost],
 	"ReportTails":         decodeBody[ReportTails],
+	"RequestUploads":      decodeBody[RequestUploads],
 	"RetireTopics":        decodeBody[RetireTopics],
 	"ReturnTopics":        decodeBody[AdvanceFailback],
 	"SetBalancing":        decodeBody[SetBalancing],
@@ -143,7 +144,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges, RaiseStarts, RaiseEvictable, EndTiers:
+		NoteDamage, NoteOmissions, AdvanceFailback, NoteRanges, SettleRanges, RaiseStarts, RaiseEvictable, EndTiers, RequestUploads:
 		return true
 	}
 	return false

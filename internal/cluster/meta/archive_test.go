@@ -107,3 +107,9 @@ func TestRestore_OnlyTheLastEndedOnesAreKept(t *testing.T) {
 		t.Errorf("got\n%s", i)
 	}
 }
+
+func TestManifest_KeepsHowFarItIsCompacted(t *testing.T) {
+	m := archiveSamples()["manifest"].(*meta.Manifest)
+	m.Cleaned, m.Reaped, m.Lowered, m.WantedCleaned, m.WantedReaped = 300, 150, m.Break, 400, 250
+	golden(t, "compacted", map[string]meta.Record{"manifest": m})
+}

@@ -23,5 +23,5 @@
 //  7. A stored default of durability or min ISR is never lowered to a value below the floor for topics.
 //
 // safer.go decides which of two values keeps more. leave.go preserves the defaults when a member leaves.
-// removed.go keeps removed topic settings in force.
+// removed.go keeps removed topic settings in force. pause.go says why a topic's compaction is paused.
 package policy

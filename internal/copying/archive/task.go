@@ -16,6 +16,8 @@ type LogState struct {
 	Matches                  bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
 	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
 
+	// HasMaxLag is true if the topic has a max.compaction.lag.ms.
+	HasMaxLag bool
 	// Progress is zero while the feature level does not allow a manifest to record it.
 	Progress compaction.Progress
 
@@ -110,7 +112,24 @@ const (
 	// replaceEvery is one week in milliseconds. A compacted partition is uploaded again in full after this time,
 	// because a value that compaction has removed would otherwise stay in the store forever.
 	replaceEvery = 7 * 24 * 3600 * 1000
+	// replaceLaggingEvery is one day. It replaces replaceEvery for a topic with max.compaction.lag.ms.
+	replaceLaggingEvery = 24 * 3600 * 1000
 )
+
+// shouldShrink reports whether the log is due for a whole upload that drops compacted records from the manifest `m`.
+// Every condition is false after that upload until the log is compacted further, so uploads do not loop.
+func (l LogState) shouldShrink(m *meta.Manifest, now kafka.Timestamp) bool {
+	hasValues := m.Cleaned < min(l.Progress.Cleaned, l.used())
+	hasTombstones := m.Reaped < l.Progress.Reaped
+	switch age := now - m.WholeAt; {
+	case hasValues && m.Cleaned < m.WantedCleaned, hasTombstones && m.Reaped < m.WantedReaped:
+		return true
+	case !hasValues && !hasTombstones && l.used() <= m.Used:
+		return false
+	default:
+		return m.Bytes > 2*l.Bytes || age > replaceEvery || l.HasMaxLag && age > replaceLaggingEvery
+	}
+}
 
 // NextTask decides what a leader uploads next, given the partition's manifest `m` (which may be nil), its log `l`
 // and the target `w`. `isQuiet` is true if no restore point is being created, so that a long upload would not delay
@@ -146,8 +165,7 @@ func nextTask(m *meta.Manifest, l LogState, w UploadTarget, isQuiet bool, now ka
 		}
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
 		return t
-	case m != nil && isQuiet && !l.mayHaveEvicted() && l.used() > m.Used && l.Stable >= m.End &&
-		(m.Bytes > 2*l.Bytes || now-m.WholeAt > replaceEvery):
+	case m != nil && isQuiet && !l.mayHaveEvicted() && l.Stable >= m.End && l.shouldShrink(m, now):
 		t.Floor = m.End
 		return t
 	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, l.Start) > m.Start):

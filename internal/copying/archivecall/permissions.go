@@ -13,7 +13,7 @@ const (
 
 var permissions = map[Kind]Permission{
 	List: Administrators, Show: Administrators, Verify: Administrators,
-	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
+	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators, PreviewTrim: Administrators,
 	Restore: Administrators, Finish: Administrators, Throttle: Administrators, PreviewExpiry: Configurers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, GetOffsets: Brokers, GetGroups: Brokers,
 	UploadTo: Brokers, CheckLocal: Brokers, PointLocal: Brokers, ReadBack: Brokers, Compare: Brokers, SkipFailing: Brokers,

@@ -1,10 +1,14 @@
 package archivestore
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/protocol/kafka"
 )
 
 // manifestLookup checks whether a manifest lists a given object, and reads the manifest and its pages only as
@@ -52,4 +56,18 @@ func (c *manifestLookup) lists(ctx context.Context, e archive.Entry, damaged []s
 	}
 	found, _ := entryAt(chunks, last)
 	return found.Name == e.Name, nil
+}
+
+// ChunkAt returns the entry of the chunk that has the given offset, which must be in the manifest `m`.
+func (a Archive) ChunkAt(ctx context.Context, m *meta.Manifest, offset kafka.Offset) (archive.Entry, error) {
+	dir := archive.Dir(m.ID)
+	l, err := a.readManifest(ctx, dir, archive.ObjectOf(m))
+	l = l.From(offset)
+	if err == nil && len(l.Pages) > 0 {
+		l, err = a.readPage(ctx, dir, l.Pages[0], offset)
+	}
+	if err != nil || len(l.Chunks) == 0 {
+		return archive.Entry{}, cmp.Or(err, fmt.Errorf("the manifest has no chunk with offset %d", offset))
+	}
+	return l.Chunks[0], nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -29,6 +30,7 @@ func LogStateOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) 
 	})
 	l = archive.LogState{Epoch: o.Epoch, Start: o.LogStart, LocalStart: o.LocalStart, Stable: o.LastStable, High: o.HighWatermark,
 		End: o.LogEnd, Bytes: p.Log().Size(), Compaction: p.Log().CompactionState(), Excluded: p.Config().Unarchived, Matches: fits}
+	l.HasMaxLag = p.Config().MaxCompactionLagMs < math.MaxInt64
 	if o.HighWatermark < o.EpochStart {
 		l.High = kafka.NoOffset
 	}

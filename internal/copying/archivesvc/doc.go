@@ -67,6 +67,8 @@
 //	tier_recover.go       attaching the newest restore point after `cluster recover`
 //	compare.go            whether a claiming cluster has the same last records
 //	adopted.go            checking an earlier owner's points before they expire or are deleted
+//	renewal.go            whole uploads after `topic compact`, and how they yield to restore points
+//	trimmed.go            which trimmed offsets stay in the store
 //	history.go            previewing what a shorter history deletes
 //	calls.go              handling and sending archive calls
 //	background_reads.go   reads of a slow store that outlast their request

@@ -44,6 +44,7 @@ func (s *Service) Run(ctx context.Context) {
 	group.Go(func() { s.uploader.run(ctx, &group) })
 	every(s.uploader.manifests.send, s.uploader.manifests.kick)
 	every(s.uploader.sampleBacklog, nil)
+	every(s.renewals.poll, s.renewals.kick)
 	every(s.sweeper.poll, nil)
 	every(s.orphans.poll, nil)
 	every(s.checkers.readBack.poll, nil)

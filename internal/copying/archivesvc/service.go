@@ -50,6 +50,8 @@ type Options struct {
 	Send     peer.Send
 	// Clean asks the log cleaner to check a replica again, after an upload has stopped holding its tombstones.
 	Clean func(*partition.Partition)
+	// IsCompacting reports whether a round of compaction is running or due on the replica.
+	IsCompacting func(*partition.Partition) bool
 	// Removals is told of evicted records that an operator has given up.
 	Removals partition.Listener
 	// Faults enables deliberate bugs. It is zero except in tests.
@@ -70,6 +72,7 @@ type Service struct {
 
 	reads     *backgroundReads
 	uploader  *uploader
+	renewals  *renewals
 	sweeper   *sweeper
 	orphans   *orphanCleaner
 	scheduler *pointScheduler
@@ -90,6 +93,7 @@ func New(o Options) *Service {
 	s.orphans, s.expirer, s.purger = newOrphanCleaner(s), newExpirer(s), newTopicPurger(s)
 	s.tiers, s.retention = &tierWatcher{s: s}, &historyRetention{s: s}
 	s.checkers, s.reader = newCheckers(s), newThrottledReader(s)
+	s.renewals = &renewals{s: s, kick: make(chan struct{}, 1), asked: map[*partition.Partition]int{}}
 	return s
 }
 

@@ -33,6 +33,9 @@ type uploadState struct {
 	sent     int64          // sent counts the bytes that the running upload has sent to the store.
 	pending  *pendingUpload // pending is the failed upload to resume, if any. It is set only while isBusy is false.
 	shrinkAt time.Time
+	// yield cancels the running upload for a restore point, and may be nil. See uploader.runYielding.
+	yield      *context.CancelFunc
+	hasYielded bool
 	retryState
 }
 
@@ -99,7 +102,7 @@ func (c *uploadState) reset(met archive.UploadTarget, now time.Time) {
 	if !now.Before(c.shrinkAt) {
 		c.shrinkAt = time.Time{}
 	}
-	c.retryState = retryState{}
+	c.retryState, c.hasYielded = retryState{}, false
 }
 
 // logChanged is the error cause for archivestore.ErrLogChanged. The status never shows this cause, because a

@@ -89,6 +89,9 @@ func (u *uploader) addTargets(wants []archivecall.PartitionTarget) {
 	for _, w := range wants {
 		u.change(w.ID, func(c *uploadState) {
 			c.target = archive.UploadTarget{Start: max(c.target.Start, w.Start), End: max(c.target.End, w.End)}
+			if c.yield != nil {
+				(*c.yield)()
+			}
 		})
 	}
 	clock.Signal(u.kick)
@@ -251,7 +254,15 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 	}
 	d.holdTombstones(u.s.o.Clean)
 	before := d.Stored
-	m, err := d.Run(ctx)
+	m, hasYielded, err := u.runYielding(ctx, d)
+	if hasYielded {
+		u.noteStored(d, d.Stored-before, err)
+		u.s.orphans.discard(d.claim, id, d.Failed)
+		u.abandon(d)
+		u.change(id, func(c *uploadState) { c.isBusy, c.sent = false, 0 })
+		clock.Signal(u.kick)
+		return
+	}
 	isStored := err == nil
 	if !isStored && endsAttempt(err) && d.MayEndEarly() && u.isCurrent(d) {
 		var unstored error
@@ -267,6 +278,10 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 	u.change(id, func(c *uploadState) { c.succeeded, c.sent = err == nil, 0 })
 	if err != nil {
 		u.noteFailure(ctx, d, err, isStored)
+	}
+	if isStored && d.Task.Action == archive.Replace { // A repair may have brought back compacted records meanwhile.
+		gone := d.Replica.(*partition.Partition).Log().Ledger().Progress(m.Start)
+		m.Cleaned, m.Reaped = min(m.Cleaned, gone.Cleaned), min(m.Reaped, gone.Reaped)
 	}
 	if isStored {
 		d.endHold()

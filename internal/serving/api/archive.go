@@ -22,6 +22,8 @@ import (
 type Archiver interface {
 	Handle(ctx context.Context, call archivecall.Call, submit mirrorsvc.Submit) archivecall.Reply
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
+	RenewAfterCompaction(p *partition.Partition)
+	AwaitsRenewal(p *partition.Partition) bool
 	GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (text string, isKept bool, err error)
 }
 

@@ -1,0 +1,35 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTopicCompact_FailsDuringAPause(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create kv -p 1 --set cleanup.policy=compact").want(t, 0)
+	a.produce(`kv -f %k=%v\n`, "a=1\na=2\n").want(t, 0)
+	a.point()
+	a.archive("restore --topic kv --as copy --yes").want(t, 0)
+	a.run("topic compact copy").want(t, 1, "compaction is paused until", "after a restore", "delete.retention.ms=86399999", "superseded values")
+	a.run("topic describe copy").want(t, 0, "compaction is paused until")
+	a.run("topic alter copy --set delete.retention.ms=86399999 --yes").want(t, 0)
+	a.run("topic compact copy").want(t, 0, "1 live key")
+	a.run("cluster config set deletion.paused=true").want(t, 0)
+	a.run("topic compact copy --no-wait").want(t, 1, "deletion.paused=true is set", "in all topics")
+}
+
+func TestTopicTrimAndPurge_SayWhatStays(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.point()
+	const stays = "the trimmed offsets 0 to 3 stay in the backup store until the log start reaches 10"
+	a.operate("topic trim orders -o 4 --dry-run").want(t, 0, stays)
+	a.operate("topic trim orders -o 4 --yes").want(t, 0, stays)
+	if got := a.operate("topic trim orders -o 10 --yes").want(t, 0); strings.Contains(got.err, "backup") {
+		t.Errorf("a trim of the whole object says %q, want nothing about the backup", got.err)
+	}
+	a.run("topic delete orders --yes").want(t, 0)
+	a.operate("topic purge orders --dry-run").want(t, 0, "holdfast.kept", "topic erase --check", "until its restore points expire")
+}
