@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/coordinator/groupgaps"
 	"holdfast/internal/coordinator/groupquery"
 	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/copying/erasuresvc"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -455,7 +456,9 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
 		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts, NewEvictedConsumer: n.tierReader.NewConsumer,
-		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory, DeadBrokers: &n.dead})
+		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory, DeadBrokers: &n.dead,
+		Eraser: &erasuresvc.Service{Self: id.NodeID, Quorum: n.quorum, Broker: n.broker, Dir: n.dir, Cleaner: n.cleaner,
+			Archiver: n.archiver, Send: n.send}})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

@@ -49,6 +49,7 @@
 //	disk_space.go         whether data fits on the brokers' disks
 //	call.go               JSON calls carried in DescribeCluster requests
 //	archive.go            backups and restores
+//	erasure.go            the calls of `topic erase`
 //	topic_settings.go     removed topic settings: their values in force, and removing at once
 //	tiered.go             the sizes of tiered topics in the store
 //	mirrors.go            the status of mirror links, and calls that manage them

@@ -30,7 +30,7 @@ func (a *App) topicCommand() *cobra.Command {
 		a.topicCreateCommand(), a.topicListCommand(), a.topicDescribeCommand(), a.topicAlterCommand(), a.topicApplyCommand(),
 		a.topicAddPartitionsCommand(), topicMoveCommand(a), topicElectCommand(a), a.topicTrimCommand(),
 		a.topicCompactCommand(), topicDeleteCommand(a), topicUndeleteCommand(a), topicPurgeCommand(a), a.topicRecoverCommand(),
-		a.topicAccountCommand())
+		a.topicEraseCommand(), a.topicAccountCommand())
 }
 
 // topicResult is what became of one topic, as create, alter, trim and delete

@@ -68,6 +68,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"FollowUp":            decodeBody[FollowUp],
 	"ForceRecovery":       decodeBody[ForceRecovery],
 	"GiveUpArchive":       decodeBody[ReleaseArchive],
+	"NoteCutOff":          decodeBody[NoteCutOff],
 	"NoteErasure":         decodeBody[NoteErasure],
 	"GiveUpEvicted":       decodeBody[GiveUpEvicted],
 	"GiveUpRecords":       decodeBody[DeclareRecordsLost],

@@ -79,6 +79,7 @@ type Topic struct {
 	Directory    string
 	// FirstAdded is the index of the first partition that was added to the existing topic, or 0. See AddedPartitions.
 	FirstAdded kafka.PartitionIndex
+	CutOffs    []*CutOff // the oldest first
 	Lifecycle
 	Mirror *Mirror // nil: it was not created as one
 	losses ordered.Map[kafka.PartitionIndex, *LossRanges]
@@ -330,6 +331,9 @@ func (t *Topic) appendRecords(out []Record) []Record {
 	}
 	if t.FirstAdded > 0 {
 		out = append(out, &AddedPartitions{ID: t.ID, First: t.FirstAdded})
+	}
+	for _, c := range t.CutOffs {
+		out = append(out, c)
 	}
 	if len(t.Removed) > 0 {
 		out = append(out, &RemovedSettings{ID: t.ID, List: t.Removed})

@@ -55,6 +55,7 @@ const (
 	KindBalanceSpending  Kind = 45
 	KindRemovedSettings  Kind = 46
 	KindEmptyIncident    Kind = 47
+	KindCutOff           Kind = 48
 )
 
 // kinds has a row for each kind of record: its name, its decoder, the function that applies it to an image, and the
@@ -105,6 +106,7 @@ var kinds = map[Kind]kindSpec{
 	KindBalanceSpending:  newKind("balance-spending", decodeBalanceSpending, (*applier).applyBalanceSpending, LevelLoad),
 	KindRemovedSettings:  newKind("removed-settings", decodeRemovedSettings, (*applier).applyRemovedSettings, LevelRemovedSettings),
 	KindEmptyIncident:    newKind("empty-incident", decodeEmptyIncident, (*applier).applyEmptyIncident, LevelEmptyTopics),
+	KindCutOff:           newKind("cut-off", decodeCutOff, (*applier).applyCutOff, LevelRelease080),
 }
 
 // anyLevel is the level of a record that every cluster may write.

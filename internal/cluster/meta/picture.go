@@ -51,7 +51,7 @@ func (i *Image) String() string {
 		if t.OldProducers > 0 {
 			fmt.Fprintf(&b, " younger than producers below %d", t.OldProducers)
 		}
-		b.WriteString(t.removedText() + t.addedText() + "\n")
+		b.WriteString(t.removedText() + t.addedText() + t.cutOffsText() + "\n")
 		t.picturePartitions(&b)
 	}
 	i.pictureBackups(&b)

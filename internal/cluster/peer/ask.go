@@ -38,6 +38,8 @@ func Ask[Answer any](ctx context.Context, send Send, question CallRequest) (a An
 		q.Signs = text
 	case wire.SchemasTag:
 		q.Schemas = text
+	case wire.ErasureTag:
+		q.Erasure = text
 	default:
 		return a, fmt.Errorf("tag %d of DescribeCluster carries no call", question.Tag)
 	}

@@ -14,6 +14,7 @@ type DescribeClusterRequest struct {
 	Backup                             []byte // tag 103
 	Signs                              []byte // tag 104
 	Schemas                            []byte // tag 105
+	Erasure                            []byte // tag 106
 	Member                             int32  // tag 101, default -1
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // since version 1, default 1
@@ -87,6 +88,9 @@ func (v *DescribeClusterRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 105:
 			v.Schemas = r.Bytes(flex)
 			r.CloseTag(rest)
+		case 106:
+			v.Erasure = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -129,6 +133,10 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 	if hasSchemas {
 		n++
 	}
+	hasErasure := len(v.Erasure) > 0
+	if hasErasure {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasRoute {
 		dst = append(dst, 100)
@@ -164,6 +172,12 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 		dst = append(dst, 105)
 		mark := len(dst)
 		dst = bin.AppendBytes(dst, v.Schemas, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasErasure {
+		dst = append(dst, 106)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Erasure, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -9,5 +9,6 @@ const (
 	BackupTag       = 103 // In the request: an archivecall.Call in JSON.
 	DropEvidenceTag = 104 // In the request: a drop.Call in JSON.
 	SchemasTag      = 105 // In the request: a schema.Call in JSON.
+	ErasureTag      = 106 // In the request: an erasure.Call in JSON.
 	ReportTag       = 100 // In the response: the route's response body, as compact bytes.
 )

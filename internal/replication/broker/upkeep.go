@@ -2,12 +2,14 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"sync"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
 )
 
@@ -52,6 +54,23 @@ func (b *Broker) upkeep(ctx context.Context) {
 	}
 	b.evict(ctx, now, tiered)
 	b.discardHistories(ctx, tiered)
+}
+
+// DropTrimmed does now what the next retention check would do about the segments below the log start. It also closes the
+// active segment if that has trimmed records, so that no further records keep them on the disk.
+func (b *Broker) DropTrimmed(p *partition.Partition) error {
+	var v compaction.View
+	active := p.Log().Writes()
+	now, err := b.Confirmer().Now()
+	if err = errors.Join(err, p.Log().Layout(&v)); err != nil {
+		return err
+	}
+	if v.Segments[len(v.Segments)-1].Base < p.Offsets().LogStart {
+		err = p.CloseSegment(active)
+	}
+	done, failed := p.Maintain(now)
+	b.sayUpkeep(p, done, failed)
+	return errors.Join(err, failed)
 }
 
 // rollPatience is how long one pass waits for checkpoints to close the files of the segments that it has rolled.

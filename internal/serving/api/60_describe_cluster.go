@@ -41,6 +41,9 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 	if len(q.Schemas) > 0 && a.o.Schemas != nil {
 		return a.callSchemas(r, &q)
 	}
+	if len(q.Erasure) > 0 && a.o.Eraser != nil {
+		return a.callErasure(r, &q)
+	}
 	out := wire.NewDescribeClusterResponse()
 	switch q.EndpointType {
 	case endpointBrokers:

@@ -306,6 +306,8 @@ type Options struct {
 	Links Links
 	// Archiver answers calls about the archive; nil: there is none.
 	Archiver Archiver
+	// Eraser answers the calls of `holdfast topic erase`. It may be nil.
+	Eraser Eraser
 	// Schemas is the schema registry; nil: there is none.
 	Schemas *schemaapi.Service
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.

@@ -1,0 +1,39 @@
+package controller
+
+import (
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// NoteCutOff is the command that records a topic's offsets at the start of an erasure. It needs meta.LevelRelease080.
+type NoteCutOff struct {
+	CutOff meta.CutOff `json:"CutOff"`
+}
+
+func (c NoteCutOff) decide(d *decision) (Reply, error) {
+	t, next := d.image.TopicByID(c.CutOff.ID), c.CutOff
+	isNegative := func(b meta.LogBounds) bool { return b.Start < 0 || b.End < 0 }
+	switch {
+	case t == nil:
+		return Reply{}, refuse(kafka.ErrUnknownTopicID, "no topic has the id %s", next.ID)
+	case d.image.FeatureLevel() < meta.LevelRelease080:
+		return Reply{}, refuse(kafka.ErrUnsupportedVersion, "a cut-off needs feature level %d", meta.LevelRelease080)
+	case next.At < 0 || len(next.Partitions) > len(t.Partitions) || slices.ContainsFunc(next.Partitions, isNegative):
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "the cut-off does not fit topic %s", t.Name)
+	}
+	// The new record may replace the last one, so it must cover that one too, even if the two erasures ran at once.
+	if n := len(t.CutOffs); n > 0 {
+		last := t.CutOffs[n-1]
+		next.At, next.Partitions = max(next.At, last.At), slices.Clone(next.Partitions)
+		for i, was := range last.Partitions {
+			if i == len(next.Partitions) {
+				next.Partitions = append(next.Partitions, was)
+			}
+			next.Partitions[i] = meta.LogBounds{Start: max(next.Partitions[i].Start, was.Start), End: max(next.Partitions[i].End, was.End)}
+		}
+	}
+	d.emit(&next)
+	return Reply{}, nil
+}

@@ -1,0 +1,90 @@
+package erasure
+
+import (
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Report is the answer to a client's Call.
+type Report struct {
+	Topic  string          `json:"topic"`
+	CutOff kafka.Timestamp `json:"cut_off_ms"`
+	// Exists and IsCompacted describe the topic that has the name now.
+	Exists      bool `json:"exists"`
+	IsCompacted bool `json:"compacted"`
+	// Places can still hold deleted records. Unknown says what could not be checked, and NotSeen what is never checked.
+	Places  []Place  `json:"places"`
+	Unknown []string `json:"unknown"`
+	NotSeen []string `json:"not_seen"`
+}
+
+// Place is one kind of copy, with the brokers and partitions that have it.
+type Place struct {
+	Kind       Kind                   `json:"kind"`
+	Detail     string                 `json:"detail"`
+	Brokers    []kafka.BrokerID       `json:"brokers,omitzero"`
+	Partitions []kafka.PartitionIndex `json:"partitions,omitzero"`
+	// Until is about when the copy goes by itself, or 0. Remedy is what the operator can do, and Suspended what holds it up.
+	Until     kafka.Timestamp `json:"until_ms,omitzero"`
+	Remedy    string          `json:"remedy,omitzero"`
+	Suspended string          `json:"suspended,omitzero"`
+	// Offset is that of the tombstone for LastTombstone, and the one to trim to for TrimmedRecords and AbortedRecords.
+	Offset kafka.Offset `json:"offset,omitzero"`
+	// Key is the key of a LastTombstone. The command adds it if its user may read the topic.
+	Key string `json:"key,omitzero"`
+}
+
+// Kind names a kind of copy.
+type Kind string
+
+// The kinds of copies.
+const (
+	Uncompacted    Kind = "replica"
+	DeletedFiles   Kind = "deleted-files"
+	TrimmedRecords Kind = "trimmed-records"
+	AbortedRecords Kind = "aborted-records"
+	TombstoneKeys  Kind = "tombstones"
+	LastTombstone  Kind = "last-tombstone"
+	Journal        Kind = "journal"
+	SetAside       Kind = "set-aside"
+	DeletedTopic   Kind = "deleted-topic"
+	Backup         Kind = "backup"
+	RestorePoints  Kind = "restore-points"
+)
+
+var notSeen = []string{"other clusters and archives", "removed brokers", "derived and restored topics",
+	"a key in another partition than its tombstone", "disk snapshots", "a bucket's old versions", "blocks that a file system has freed"}
+
+// placeKey identifies the places that differ only in their brokers, partitions and times.
+type placeKey struct {
+	kind                      Kind
+	detail, remedy, suspended string
+	offset                    kafka.Offset
+}
+
+// placeList merges places.
+type placeList struct {
+	list  []Place
+	index map[placeKey]int
+}
+
+// add adds a place. A negative broker or partition means that the place has none.
+func (l *placeList) add(p Place, broker kafka.BrokerID, partition kafka.PartitionIndex) {
+	key := placeKey{p.Kind, p.Detail, p.Remedy, p.Suspended, p.Offset}
+	i, isKnown := l.index[key]
+	if !isKnown {
+		i = len(l.list)
+		l.index[key], l.list = i, append(l.list, p)
+	}
+	merged := &l.list[i]
+	merged.Until = max(merged.Until, p.Until)
+	merged.Brokers, merged.Partitions = inserted(merged.Brokers, broker), inserted(merged.Partitions, partition)
+}
+
+func inserted[N ~int32](sorted []N, n N) []N {
+	if i, has := slices.BinarySearch(sorted, n); n >= 0 && !has {
+		return slices.Insert(sorted, i, n)
+	}
+	return sorted
+}

@@ -1,0 +1,72 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"strings"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+)
+
+// Copy is a directory or file in the data directory that has records of one partition.
+type Copy struct {
+	Path  string
+	Topic string        // Topic is the name that the topic was created with, or empty if that is not known.
+	ID    kafka.TopicID // ID is zero if it is not known.
+	// IsTrash is true for a directory that is being deleted.
+	IsTrash bool
+}
+
+// copyName matches the names of logs, also of those that are set aside. A topic's id follows in the names below KeptName.
+var copyName = regexp.MustCompile(`^(.+)-\d+(?:\.(?:tail\.)?([\w-]{22})\.[\w.-]+|\.[\w+-]+-(?:delete|stray|damaged))?$`)
+
+// Copies lists the logs, everything that was set aside, and the journal entries of logs that are not open.
+func (d *Dir) Copies() (list []Copy, _ error) {
+	known := map[string]Copy{}
+	d.mu.Lock()
+	for l := range d.mu.logs {
+		known[l.Dir()] = Copy{Path: l.Dir(), Topic: l.Topic(), ID: l.Key().TopicID}
+	}
+	for key := range d.mu.unread {
+		list = append(list, Copy{Path: path.Join(d.o.Dir, journalName), ID: key.TopicID})
+	}
+	for key := range d.mu.asideKeys {
+		list = append(list, Copy{Path: path.Join(d.o.Dir, asideName), ID: key.TopicID})
+	}
+	d.mu.Unlock()
+	for _, dir := range []string{d.o.Dir, path.Join(d.o.Dir, KeptName)} {
+		entries, err := d.o.Env.FS.ReadDir(dir)
+		if err != nil && (dir == d.o.Dir || !errors.Is(err, fs.ErrNotExist)) {
+			return nil, fmt.Errorf("list %s: %w", dir, err)
+		}
+		for _, e := range entries {
+			name := path.Join(dir, e.Name)
+			if c, isOpen := known[name]; isOpen {
+				list = append(list, c)
+			} else if parts := copyName.FindStringSubmatch(e.Name); parts != nil && e.IsDir {
+				list = append(list, d.describeCopy(name, parts[1], parts[2]))
+			}
+		}
+	}
+	return list, nil
+}
+
+// describeCopy identifies a directory by its identity file, or else by the topic and the id in its name.
+func (d *Dir) describeCopy(dir, topic, id string) Copy {
+	c := Copy{Path: dir, Topic: topic, IsTrash: strings.HasSuffix(dir, trashSuffix)}
+	if identity, err := logfile.ReadIdentity(d.o.Env.FS, dir); err == nil {
+		c.Topic, c.ID = identity.Topic, identity.Key.TopicID
+	} else if damaged, is := parseDamaged(path.Base(dir)); is {
+		c.Topic, c.ID = "", damaged.TopicID
+	} else if parsed, err := kafka.ParseUUID(id); err == nil {
+		c.ID = kafka.TopicID(parsed)
+	}
+	if len(path.Base(dir)) >= nameMax && c.Topic == topic { // The name has only the beginning of the topic's name.
+		c.Topic = ""
+	}
+	return c
+}
