@@ -25,11 +25,11 @@ func TestTopicTrimAndPurge_SayWhatStays(t *testing.T) {
 	a := startArchived(t)
 	a.point()
 	const stays = "the trimmed offsets 0 to 3 stay in the backup store until the log start reaches 10"
-	a.operate("topic trim orders -o 4 --dry-run").want(t, 0, stays)
-	a.operate("topic trim orders -o 4 --yes").want(t, 0, stays)
-	if got := a.operate("topic trim orders -o 10 --yes").want(t, 0); strings.Contains(got.err, "backup") {
+	a.run("topic trim orders -o 4 --dry-run").want(t, 0, stays)
+	a.run("topic trim orders -o 4 --yes").want(t, 0, stays)
+	if got := a.run("topic trim orders -o 10 --yes").want(t, 0); strings.Contains(got.err, "backup") {
 		t.Errorf("a trim of the whole object says %q, want nothing about the backup", got.err)
 	}
 	a.run("topic delete orders --yes").want(t, 0)
-	a.operate("topic purge orders --dry-run").want(t, 0, "holdfast.kept", "topic erase --check", "until its restore points expire")
+	a.run("topic purge orders --dry-run").want(t, 0, "holdfast.kept", "topic erase --check", "until its restore points expire")
 }

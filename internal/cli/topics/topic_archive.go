@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -88,20 +90,24 @@ func (a *App) noteArchivedCopy(ctx context.Context) {
 
 // noteSplitChunks says which offsets below the log start offsets `starts` stay in new restore points.
 func (a *App) noteSplitChunks(ctx context.Context, topic string, starts map[kafka.PartitionIndex]kafka.Offset) {
-	if a.archiveOutline(ctx).Archive == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
-	defer cancel()
-	call := archivecall.Call{Kind: archivecall.PreviewTrim, Trim: archivecall.Trim{Topic: topic, Starts: starts}}
-	answer, err := ops.CallArchive(ctx, a.Conn, call)
-	if err != nil {
-		a.Talk("The backup keeps trimmed records whose stored object also has a later record. Their offsets are unknown: %s",
-			display.Clean(err.Error()))
-		return
-	}
-	for _, c := range answer.SplitChunks {
-		a.Talk("partition %d: the trimmed offsets %d to %d stay in the backup store until the log start reaches %d, "+
-			"because their object also has later records", c.Partition, c.From, c.Start-1, c.To)
+	for some := range slices.Chunk(slices.Sorted(maps.Keys(starts)), archivecall.TrimStartsMax) {
+		trim := archivecall.Trim{Topic: topic, Starts: map[kafka.PartitionIndex]kafka.Offset{}}
+		for _, p := range some {
+			trim.Starts[p] = starts[p]
+		}
+		short, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
+		answer, err := ops.CallArchive(short, a.Conn, archivecall.Call{Kind: archivecall.PreviewTrim, Trim: trim})
+		cancel()
+		if err != nil {
+			if a.archiveOutline(ctx).Archive != "" {
+				a.Talk("The backup store keeps trimmed records whose object also has later records. Their offsets are unknown: %s",
+					display.Clean(err.Error()))
+			}
+			return
+		}
+		for _, c := range answer.SplitChunks {
+			a.Talk("partition %d: the trimmed offsets %d to %d stay in the backup store until the log start reaches %d, "+
+				"because their object also has later records", c.Partition, c.From, c.Start-1, c.To)
+		}
 	}
 }

@@ -357,4 +357,4 @@ A trim never deletes records that a group in the topic's retention.groups has no
 does, and works while the group's coordinator or the controller is down.
 
 Restore points keep trimmed records until they expire. A stored object that also has a later record
-stays in new restore points too; the command tells administrators which offsets that affects.`
+stays in new restore points too; the command says which trimmed offsets it has.`

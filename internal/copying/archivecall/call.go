@@ -140,6 +140,9 @@ type Call struct {
 	Trim          Trim           `json:"trim,omitzero"`
 }
 
+// TrimStartsMax is how many partitions one Trim may have, unless an administrator sends it.
+const TrimStartsMax = 100
+
 // Trim has the log start offsets of a topic's partitions after a trim.
 type Trim struct {
 	Topic  string                                `json:"topic"`

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// splitChunks serves a PreviewTrim call.
+// splitChunks serves a PreviewTrim call. It reads the current manifests, so it knows nothing of later uploads.
 func (s *Service) splitChunks(ctx context.Context, trim archivecall.Trim) ([]archivecall.SplitChunk, error) {
 	image := s.o.Quorum.Image()
 	t := image.TopicByName(trim.Topic)
