@@ -12,7 +12,8 @@ func TestTopicCompact_FailsDuringAPause(t *testing.T) {
 	a.produce(`kv -f %k=%v\n`, "a=1\na=2\n").want(t, 0)
 	a.point()
 	a.archive("restore --topic kv --as copy --yes").want(t, 0)
-	a.run("topic compact copy").want(t, 1, "compaction is paused until", "after a restore", "delete.retention.ms=86399999", "superseded values")
+	a.run("topic compact copy").want(t, 1, "compaction is paused until", "after a restore",
+		"delete.retention.ms=86399999", "superseded values")
 	a.run("topic describe copy").want(t, 0, "compaction is paused until")
 	a.run("topic alter copy --set delete.retention.ms=86399999 --yes").want(t, 0)
 	a.run("topic compact copy").want(t, 0, "1 live key")

@@ -22,7 +22,8 @@ func TestCompactionPause_NamesEveryPauseOfInForce(t *testing.T) {
 		{plain, meta.Topic{Lifecycle: held}, "paused until 1970-01-02T00:00:00Z"},
 		{plain, meta.Topic{Lifecycle: meta.Lifecycle{Deleted: &meta.Deletion{}}}, "the topic is deleted"},
 		{plain, meta.Topic{Configs: map[string]string{"retention.ms": "soon"}}, "retention.ms"},
-		{plain.InForce(map[string]string{config.DeletionPausedKey: "true"}, nil), meta.Topic{Lifecycle: held}, "paused: deletion.paused=true"},
+		{plain.InForce(map[string]string{config.DeletionPausedKey: "true"}, nil), meta.Topic{Lifecycle: held},
+			"paused: deletion.paused=true"},
 	} {
 		got := ""
 		if pause := policy.CompactionPause(c.broker, &c.topic); pause != nil {
