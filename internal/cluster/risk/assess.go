@@ -268,7 +268,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	warnings, advice := splitAdvice(slices.Concat(forMirror(t, consumerFindings(t)), missedFindings(t)))
+	warnings, advice := splitAdvice(retentionFindings(t))
 	r.Findings = slices.Concat(r.Findings, settingFindings(t, how), producerFindings(t), warnings,
 		shareGroupFindings(t), t.MirrorFindings, a.clusterFindings, a.members.tempDirFindings(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {

@@ -146,22 +146,28 @@ func suggestedRetention(t *Topic) retention {
 
 // consumerFindings returns the findings about groups that have lost unread records to retention or are about to, up
 // to three per group.
-func consumerFindings(t *Topic) (list []finding.Finding) {
+func consumerFindings(t *Topic) (list []groupReport) {
 	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b GroupPosition) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
 	})
 	enough, names := suggestedRetention(t), suggestedGroups(t, rest)
+	missedBy := make(map[string]*Missed, len(t.Missed))
+	for i := range t.Missed {
+		missedBy[t.Missed[i].Group] = &t.Missed[i]
+	}
 	for len(rest) > 0 {
 		n := slices.IndexFunc(rest, func(r GroupPosition) bool { return r.Group != rest[0].Group })
 		if n < 0 {
 			n = len(rest)
 		}
-		list, rest = append(list, adjustForGroupRetention(t, rest[:n], names, groupFindings(t, rest[:n], enough))...), rest[n:]
+		found := adjustForGroupRetention(t, rest[:n], names, groupFindings(t, rest[:n], enough, missedBy[rest[0].Group]))
+		list, rest = append(list, groupReport{rest[0].Group, forMirror(t, found)}), rest[n:]
 	}
 	return list
 }
 
-func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []finding.Finding) {
+// groupFindings returns the findings about one group. `gaps` is its entry in t.Missed, or nil.
+func groupFindings(t *Topic, readers []GroupPosition, enough retention, gaps *Missed) (list []finding.Finding) {
 	var expired, old, large []kafka.PartitionIndex
 	var missed kafka.Offset
 	// A group without members may be abandoned. If even the newest record has an old timestamp, the timestamps may be
@@ -207,9 +213,9 @@ func groupFindings(t *Topic, readers []GroupPosition, enough retention) (list []
 			Text: name + " has missed records, and can skip those that are left when it starts",
 			Why:  units.PluralAs(missed, "offset was", "offsets were") + " deleted before it committed them",
 			Fix:  "if the group needs the records that are left, this shows how to keep them"})
-		if !t.warnsOfMissed(readers[0].Group) {
+		if !t.warnsOfMissed(readers[0].Group, gaps) {
 			f.Severity = finding.Passing
-			if !slices.ContainsFunc(t.Missed, func(m Missed) bool { return m.Group == readers[0].Group }) {
+			if gaps == nil {
 				f.Text = name + " has an offset below the log start, and can skip the records that are left when it starts"
 			}
 		}

@@ -37,5 +37,6 @@
 //	floor.go            topics that are below the cluster's floor
 //	format.go           formatting of lists in messages
 //	share_groups.go     findings about share groups that drop records or are stuck
+//	abandoned.go        one finding for all groups of a topic that may be abandoned
 //	missed.go           groups that have missed records, and groups that retention waits for
 package risk

@@ -132,7 +132,7 @@ type GroupPosition struct {
 	Group                 string
 	Partition             kafka.PartitionIndex
 	Start, Committed, End kafka.Offset
-	// HasNoMember is true if no member of a consumer group is known to read the partition.
+	// HasNoMember is true if no member of the group is known to read the partition.
 	HasNoMember bool
 	// FirstRecent is the offset of the first record that is younger than AgeOfWarning, or End if there is none.
 	FirstRecent kafka.Offset

@@ -41,7 +41,7 @@ func describeCommand(group string) string { return shell.Holdfast("group describ
 // missedFindings returns a finding for each group that has missed records. It omits groups with a committed offset
 // that is still below a log start offset, because their BehindRetention finding says the same and names the first
 // step.
-func missedFindings(t *Topic) (list []finding.Finding) {
+func missedFindings(t *Topic) (list []groupReport) {
 	isBehind := map[string]bool{}
 	for _, r := range t.Readers {
 		isBehind[r.Group] = isBehind[r.Group] || r.Committed < r.Start
@@ -62,7 +62,7 @@ func missedFindings(t *Topic) (list []finding.Finding) {
 		if m.MayBeAbandoned {
 			f.Severity = finding.Passing
 		}
-		list = append(list, f)
+		list = append(list, groupReport{m.Group, []finding.Finding{f}})
 	}
 	return list
 }
@@ -70,22 +70,30 @@ func missedFindings(t *Topic) (list []finding.Finding) {
 // warnsOfMissed reports whether a group whose offset is below the log start calls for a warning. The gaps that the
 // coordinator has recorded decide that, because the deleted offsets may have held only transaction markers. A cluster
 // without retention.groups records no gaps.
-func (t *Topic) warnsOfMissed(group string) bool {
-	return t.Waiting == nil || t.waitsFor(group) ||
-		slices.ContainsFunc(t.Missed, func(m Missed) bool { return m.Group == group && !m.MayBeAbandoned })
+func (t *Topic) warnsOfMissed(group string, gaps *Missed) bool {
+	return t.Waiting == nil || t.waitsFor(group) || gaps != nil && !gaps.MayBeAbandoned
 }
 
-// suggestedGroups returns retention.groups extended by the groups whose unread records are about to expire, as far
-// as the list has room. All findings of a topic suggest the same list, because the last command would otherwise
-// undo the others.
+// canWaitForMore reports whether a group can be added to retention.groups.
+func (t *Topic) canWaitForMore() bool {
+	return t.Waiting != nil && t.Waiting.Room > 0 && !kafka.IsInternalTopic(t.Name)
+}
+
+// fitsList reports whether a group's name can be an item of retention.groups.
+func fitsList(group string) bool {
+	return group != "" && group == strings.TrimSpace(group) && !strings.Contains(group, ",")
+}
+
+// suggestedGroups returns retention.groups extended by the groups with members whose unread records are about to
+// expire, as far as the list has room. All findings of a topic suggest the same list, because the last command would
+// otherwise undo the others. A group without members may never read again, and retention would wait for it forever.
 func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
-	if t.Waiting == nil || kafka.IsInternalTopic(t.Name) {
+	if !t.canWaitForMore() {
 		return nil
 	}
-	names, room := slices.Clone(t.Waiting.Groups), t.Waiting.Room
+	names, room, hasMembers := slices.Clone(t.Waiting.Groups), t.Waiting.Room, groupsWithMembers(t)
 	for _, r := range sorted {
-		fitsList := r.Group != "" && r.Group == strings.TrimSpace(r.Group) && !strings.Contains(r.Group, ",")
-		if room > 0 && fitsList && r.IsNearLimit(t) && !slices.Contains(names, r.Group) {
+		if room > 0 && hasMembers[r.Group] && fitsList(r.Group) && r.IsNearLimit(t) && !slices.Contains(names, r.Group) {
 			names, room = append(names, r.Group), room-1
 		}
 	}
@@ -96,6 +104,7 @@ func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
 // listed in retention.groups. `names` is the result of suggestedGroups.
 func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, found []finding.Finding) (list []finding.Finding) {
 	group := readers[0].Group
+	hasRoom := t.canWaitForMore() && len(names) < len(t.Waiting.Groups)+t.Waiting.Room
 	for _, f := range found {
 		switch {
 		case t.waitsFor(group) && f.Kind == finding.NearRetention:
@@ -107,6 +116,9 @@ func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, 
 		case f.Kind == finding.NearRetention && slices.Contains(names, group):
 			f.Fix += ", or have retention wait for the group"
 			f.Commands = append(f.Commands, alterCommand(t.Name, "retention.groups", strings.Join(names, ",")))
+		case f.Kind == finding.NearRetention && hasRoom && fitsList(group):
+			f.Fix += ", or have retention wait for the group if it will return"
+			f.Commands = append(f.Commands, waitCommand(t, group))
 		}
 		list = append(list, f)
 	}

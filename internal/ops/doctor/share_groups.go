@@ -28,7 +28,8 @@ func (r *groupCollector) addShareGroups(ctx context.Context, source lag.Source, 
 			}
 			for _, p := range g.Offsets {
 				if p.Lag > 0 {
-					r.add(risk.GroupPosition{Group: g.Group, Committed: kafka.Offset(p.Committed)}, p.TopicPartition)
+					isRead := slices.ContainsFunc(g.Members, func(m lag.Member) bool { return slices.Contains(m.Topics, p.Topic) })
+					r.add(risk.GroupPosition{Group: g.Group, Committed: kafka.Offset(p.Committed), HasNoMember: !isRead}, p.TopicPartition)
 				}
 			}
 		}
