@@ -21,6 +21,7 @@
 //	unread.go     what health says of topics that wait for groups
 //	client_history.go  what health and metrics say of rebalances and of fenced producers
 //	missed.go       what health and metrics say of records that groups have not read
+//	group_series.go  the groups in the metrics, and the warning about those that are left out
 //	share_groups_view.go  what health and metrics say of share groups
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim_memory.go  gives memory back when many partitions rest

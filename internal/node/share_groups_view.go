@@ -9,20 +9,19 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
 
-// maxShareSeries limits the (share group, topic) pairs in one metrics scrape. Each pair has 15 time series.
-const maxShareSeries = 2000
-
 // shareGroupMetrics collects the share group metrics for admin.View.Queues. It sends requests to the partition
 // leaders, so it is called only for a metrics scrape.
-func (n *Node) shareGroupMetrics() admin.ShareMetrics {
+func (n *Node) shareGroupMetrics(series groupseries.Choice) admin.ShareMetrics {
 	return unlessHung(n.probe.Hung(), func() admin.ShareMetrics {
-		all := sumShareMetrics(n.dispatcher.MeasureAll(context.Background()), n.o.Env.Clock.Now())
-		all.Sessions = n.dispatcher.Sessions()
+		measured := n.dispatcher.MeasureNamed(context.Background(), n.coord.SharePartitionsOf(series.Shown))
+		all := sumShareMetrics(measured, n.o.Env.Clock.Now())
+		all.Hidden, all.Sessions = series.Hidden.Topics, n.dispatcher.Sessions()
 		return all
 	}, func() admin.ShareMetrics { return admin.ShareMetrics{IsUnknown: true} })
 }
@@ -34,8 +33,7 @@ func (x groupTopic) compare(y groupTopic) int {
 	return cmp.Or(cmp.Compare(x.group, y.group), cmp.Compare(x.topic, y.topic))
 }
 
-// sumShareMetrics adds up the share-partition figures for each group and topic. If there are too many pairs, it
-// keeps the first ones by name, so that every scrape has the same series.
+// sumShareMetrics adds up the share-partition figures for each group and topic.
 func sumShareMetrics(measured []sharepartitionsvc.PartitionStats, now time.Time) (all admin.ShareMetrics) {
 	sums := map[groupTopic]*admin.ShareTopicMetrics{}
 	for i := range measured {
@@ -46,11 +44,9 @@ func sumShareMetrics(measured []sharepartitionsvc.PartitionStats, now time.Time)
 		}
 		addFigures(sums[name], &m.QueueFigures, now)
 	}
-	names := slices.SortedFunc(maps.Keys(sums), groupTopic.compare)
-	for _, name := range names[:min(len(names), maxShareSeries)] {
+	for _, name := range slices.SortedFunc(maps.Keys(sums), groupTopic.compare) {
 		all.List = append(all.List, *sums[name])
 	}
-	all.Hidden = len(names) - len(all.List)
 	return all
 }
 

@@ -13,22 +13,19 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
+func TestSumQueues_AddsPartitions(t *testing.T) {
 	measured := []sharepartitionsvc.PartitionStats{
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1,
 			Trouble: int8(wire.DeadLettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
-	for i := range maxShareSeries {
-		measured = append(measured, sharepartitionsvc.PartitionStats{Group: fmt.Sprint("c", i)})
-	}
 	all := sumShareMetrics(measured, time.UnixMilli(9000))
 	want := []admin.ShareTopicMetrics{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, Dropped: 2, Oldest: 5 * time.Second,
 		LacksAge: true, WaitingAtMost: true},
 		{Group: "b", Topic: "jobs", Unknown: 1}}
-	if !slices.Equal(all.List[:2], want) || len(all.List) != maxShareSeries || all.Hidden != 2 {
-		t.Errorf("%+v of %d, %d hidden", all.List[:2], len(all.List), all.Hidden)
+	if !slices.Equal(all.List, want) {
+		t.Errorf("sums = %+v, want %+v", all.List, want)
 	}
 }
 

@@ -83,10 +83,11 @@ func (n *Node) facts() brokerfacts.Facts {
 
 // view is the whole picture.
 func (n *Node) view() admin.View {
-	v := n.summary()
 	if !n.built.Load() {
-		return v
+		return n.viewOfStart()
 	}
+	series := n.coord.ChooseSeries(0) // The checks of the summary then use the same choice.
+	v := n.summary()
 	image := n.quorum.Image()
 	replicas := withoutDeleted(n.broker.Partitions())
 	v.Partitions, v.PartitionSeriesMax = make([]admin.Partition, 0, len(replicas)), n.o.Config.MetricsPartitions
@@ -101,13 +102,13 @@ func (n *Node) view() admin.View {
 		v.Partitions = append(v.Partitions, shown)
 	}
 	n.fillRequests(&v)
-	n.fillGroups(&v)
+	n.fillGroups(&v, series)
 	n.fillUnread(&v)
 	n.fillRebalances(&v)
 	v.Producers = admin.Producers(n.broker.ProducerMemory())
 	v.Signs.Totals, v.Signs.UnreadPushes = n.signs.Totals(), n.signs.UnreadPushes()
 	v.Signs.MissingTopics = len(n.signs.MissingTopics(drop.Filter{}))
-	v.Queues = n.shareGroupMetrics
+	v.Queues = func() admin.ShareMetrics { return n.shareGroupMetrics(series.Shares) }
 	n.fillLinks(image, &v)
 	v.ArchiveWork = n.archiver.BrokerStatus()
 	n.fillTransactions(image, &v)
@@ -262,40 +263,6 @@ func (n *Node) fillRequests(v *admin.View) {
 	for i := range v.Partitions {
 		v.WeakAcks.Zero += v.Partitions[i].WeakZero
 		v.WeakAcks.One += v.Partitions[i].WeakOne
-	}
-}
-
-// positionsShown bounds a scrape: so many committed positions are listed.
-const positionsShown = 20_000
-
-func (n *Node) fillGroups(v *admin.View) {
-	if len(n.bound) > 0 {
-		v.Address = n.bound[0].Advertised.String()
-	}
-	type place struct {
-		topic string
-		index kafka.PartitionIndex
-	}
-	marks := make(map[place]kafka.Offset, len(v.Partitions))
-	for i := range v.Partitions {
-		marks[place{v.Partitions[i].Topic, v.Partitions[i].Index}] = v.Partitions[i].HighWatermark
-	}
-	image := n.quorum.Image()
-	groups, hidden := n.coord.Summaries(positionsShown)
-	v.GroupsHidden = hidden
-	for _, g := range groups {
-		shown := admin.Group{Name: g.Group, Members: g.Members}
-		for _, p := range g.Offsets {
-			mark, here := marks[place{p.Topic, p.Partition}]
-			if !here {
-				mark = kafka.NoOffset
-				if t := image.TopicByName(p.Topic); t != nil {
-					mark = n.life.HighWatermark(kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Partition})
-				}
-			}
-			shown.Positions = append(shown.Positions, admin.Position{Topic: p.Topic, Index: p.Partition, Committed: p.Offset, HighWatermark: mark})
-		}
-		v.Groups = append(v.Groups, shown)
 	}
 }
 

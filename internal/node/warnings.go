@@ -74,6 +74,7 @@ func (n *Node) warnings() (list []finding.Finding) {
 	take(finding.ClockSkew.New(n.time.Warning()))
 	take(finding.LastRunUnwritable.New(n.runs.warning()))
 	take(slices.Concat(n.unreadChecks(), n.missedChecks(), n.stormChecks(), shareGroupChecks(n.dispatcher.Problems()))...)
+	take(n.hiddenGroupsCheck())
 	take(finding.AuditLogUnwritable.New(n.auditWarning()))
 	uneven := n.life.Balance.Imbalance()
 	take(healthcheck.LeaderImbalance(uneven.LedByOthers, uneven.Preferred, uneven.Topic, uneven.For, n.broker.Settings().BalanceLeaders))

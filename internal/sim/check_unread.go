@@ -103,7 +103,7 @@ func (x *unreadCheck) take(r record.Record) error {
 }
 
 func (x *unreadCheck) takeShare(r record.Record) error {
-	err := x.shares.Replay(effect.Record{Key: r.Key, Value: r.Value})
+	err := x.shares.Replay(effect.Record{Key: r.Key, Value: r.Value}, r.Timestamp)
 	for i := range x.w.plan.partitions {
 		if state, ok := x.shares.State(shareGroup, x.w.load.partition(i)); ok {
 			at := groupPartition{shareGroup, state.Partition}

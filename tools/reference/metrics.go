@@ -79,7 +79,7 @@ func oneOfEverything() admin.View {
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
 		Users:        []userstats.User{{Name: userstats.Others}},
 		WeakClients:  []report.WeakClient{{Topic: "orders", ClientID: "billing"}},
-		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
+		Groups:       []admin.Group{{Name: "billing", Sums: map[string]admin.GroupSum{"t": {}}, Positions: []admin.Position{{Topic: "t"}}}},
 		Queues:       func() admin.ShareMetrics { return admin.ShareMetrics{List: []admin.ShareTopicMetrics{{}}} },
 		Signs:        admin.DropStats{Totals: []drop.Entry{{}}},
 		Moves:        &admin.Reassignments{Continuous: true},

@@ -11,6 +11,10 @@ var (
 	GroupMemory = clients.declare(Kind{Code: "group-memory", Severity: Warning, Others: []Severity{Problem}, Check: "group memory",
 		Meaning: "Groups are near [their limit](../guide/groups.md#limits).",
 		Remedy:  "Delete unused ones, lower `offsets.retention.minutes`, or give the container more memory."})
+	GroupsWithoutMetrics = clients.declare(Kind{Code: "groups-without-metrics", Severity: Warning, Check: "group metrics",
+		NamesClients: true,
+		Meaning:      "A broker coordinates more groups in use than [its metrics hold](limits.md#groups-in-the-metrics).",
+		Remedy:       "Watch their lag with `group describe`. Use fewer group ids, or spread `__consumer_offsets` over more brokers."})
 	RebalanceStorm = clients.declare(Kind{Code: "rebalance-storm", Severity: Warning, Harm: RecordsWait,
 		Check: "rebalances", Alert: "HoldfastRebalanceStorm", NamesClients: true,
 		Meaning: "A consumer group has [kept rebalancing](../guide/groups.md#find-out-why-a-group-rebalances) for three minutes.",

@@ -14,7 +14,7 @@ func TestKinds_WarnOfAnApplicationOnlyForHarm(t *testing.T) {
 	// These are about the brokers' own state and limits, transactions, or failed sends.
 	others := []*Kind{GroupsUnloaded, OffsetsTopicUncreatable, GroupMemory, ProducerMemory, FailedSends, ProducersUnlisted,
 		TransactionInDoubt, TransactionStuck, TransactionsRefused, MarkerUnreadable, LongTransaction, TransactionTopicUncreatable,
-		ManyTransactionalIDs, SchemasUnloaded, SchemaMemory}
+		ManyTransactionalIDs, SchemasUnloaded, SchemaMemory, GroupsWithoutMetrics}
 	for _, k := range slices.Concat(clients.Kinds, []*Kind{MissedRecords, NearRetention, BehindRetention, NoDeadLetters}) {
 		if k.Severity >= Warning && k.Harm == "" && !slices.Contains(others, k) {
 			t.Errorf("%s states no harm: give it one, or show it as a fact in a describe command", k)

@@ -215,7 +215,7 @@ func (m *Machine) ListMissed() Read[[]wire.ListGroupsResponseGroup] {
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}
 }
 
-// MissedTotal is the number of offsets that a group has missed in one topic. Like a Summary, it may include changes
+// MissedTotal is the number of offsets that a group has missed in one topic. It may include changes
 // that are not committed yet.
 type MissedTotal struct {
 	Group, Topic string

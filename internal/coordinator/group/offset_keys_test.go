@@ -197,12 +197,9 @@ func (w *nameWorld) check() error {
 			}
 		}
 	}
-	summaries, _ := w.m.Summaries(100)
-	for _, s := range summaries {
-		for _, p := range s.Offsets {
-			if _, there := w.topics[p.TopicID]; there {
-				shown = append(shown, fmt.Sprint(p.Topic, int32(p.Partition), int64(p.Offset)))
-			}
+	for _, p := range w.m.AppendOffsets(nil, "g") {
+		if _, there := w.topics[p.TopicID]; there {
+			shown = append(shown, fmt.Sprint(p.Topic, int32(p.Partition), int64(p.Offset)))
 		}
 	}
 	if slices.Sort(shown); !slices.Equal(got, want) || !slices.Equal(shown, want) {

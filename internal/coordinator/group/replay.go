@@ -63,7 +63,7 @@ func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
 	}
 	if sharegroup.OwnsKey(key) {
-		return m.shares.apply(Record{Key: key, Value: value})
+		return m.shares.apply(Record{Key: key, Value: value}, timestamp)
 	}
 	if isMissedKey(key) {
 		return m.replayMissed(key, value)
@@ -135,10 +135,10 @@ func (m *Machine) replayGroup(k key, value []byte, timestamp kafka.Timestamp) er
 // restore makes g what the log says, offsets apart.
 func (g *group) restore(s *saved) {
 	g.weighMembers(-g.held)
-	offsets, places, weight := g.offsets, g.places, g.weight
+	offsets, places, commits, weight := g.offsets, g.places, g.commits, g.weight
 	*g = *newGroup(g.name)
 	g.deadline.group = g
-	g.offsets, g.places, g.weight = offsets, places, weight
+	g.offsets, g.places, g.commits, g.weight = offsets, places, commits, weight
 	g.saved = true
 	g.generation, g.protocolType, g.protocol, g.since = s.generation, s.protocolType, s.protocol, s.since
 	for i := range s.members {
@@ -255,8 +255,11 @@ func (g *group) keep(tp kafka.TopicPartition, c committed) {
 		g.weigh(0, -offsetBytes(old))
 		g.places.count(old.topicID, tp.Topic, -1)
 		c = c.after(old)
+	} else {
+		g.commits.offsets++
 	}
 	t.partitions[tp.Partition] = c
+	g.commits.last = max(g.commits.last, c.at)
 	t.isLeft = t.isLeft || c.leftAt.isSet()
 	g.weigh(0, offsetBytes(c))
 }
@@ -269,6 +272,7 @@ func (g *group) forget(tp kafka.TopicPartition) {
 	if old, there := t.partitions[tp.Partition]; there {
 		g.weigh(0, -offsetBytes(old))
 		g.places.count(old.topicID, tp.Topic, -1)
+		g.commits.offsets--
 	}
 	delete(t.partitions, tp.Partition)
 	g.release(tp.Topic)

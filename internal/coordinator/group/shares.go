@@ -37,7 +37,7 @@ func (c *Shares) isMirror(id kafka.TopicID) bool {
 func (c *Shares) run(o *operation, limit Weight, call func(s *sharegroup.Step)) {
 	s := &sharegroup.Step{Step: *o.consumers.step("", o.now), FreeStateBytes: limit.Offsets - o.weight.Offsets}
 	s.FreeMemory = limit.Members - o.weight.Members
-	s.IsMirror = c.isMirror
+	s.IsMirror, s.Wall = c.isMirror, o.wall
 	s.Room = o.settings.MaxBatchBytes - o.bytes
 	before := c.table.Weight()
 	call(s)
@@ -63,9 +63,9 @@ func (c *Shares) reweigh(before sharegroup.Weight) {
 	c.m.weight.Offsets += c.table.Weight().States - before.States
 }
 
-func (c *Shares) apply(record Record) error {
+func (c *Shares) apply(record Record, written kafka.Timestamp) error {
 	defer c.reweigh(c.table.Weight())
-	if err := c.table.Replay(record); err != nil {
+	if err := c.table.Replay(record, written); err != nil {
 		return &CorruptionError{What: "record of a share group", Cause: err}
 	}
 	return nil

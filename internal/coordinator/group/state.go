@@ -76,9 +76,16 @@ type group struct {
 
 	offsets map[string]*topicOffsets // by the name in their key, see offset_keys.go
 	places  keyNames                 // of the machine; nil while the group is in none
+	commits commitTotals
 
 	held   int     // bytes that its members hold
 	weight *Weight // of the machine; of nobody while the group is in none
+}
+
+// commitTotals sums up a group's committed offsets, so that a scrape need not read them.
+type commitTotals struct {
+	offsets int
+	last    kafka.Timestamp // of the newest commit, by the wall clock
 }
 
 // topicOffsets are the offsets of one topic.

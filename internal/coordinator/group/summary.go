@@ -2,16 +2,9 @@ package group
 
 import (
 	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/protocol/kafka"
 )
-
-// Summary is what a dashboard shows of a group. It may be ahead of what is
-// committed by what is under way: it answers no client.
-type Summary struct {
-	Group, State string
-	Members      int
-	Offsets      []Position
-}
 
 // Position is where a group has come to in one partition.
 type Position struct {
@@ -20,32 +13,41 @@ type Position struct {
 	Offset  kafka.Offset
 }
 
-// Summaries lists the groups of this partition by name, with at most so many
-// positions in all; hidden is how many more there are.
-func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
-	catalog := m.catalog()
-	for _, name := range m.names() {
-		g := m.groups[name]
-		s := Summary{Group: name}
-		_, s.State, s.Members = g.shown()
-		for _, tp := range g.partitions() {
-			c := g.offsets[tp.Topic].partitions[tp.Partition]
-			if tp.Topic = listedAs(catalog, tp.Topic, c.topicID); tp.Topic == "" {
-				continue
-			}
-			if most == 0 {
-				hidden++
-				continue
-			}
-			most--
-			s.Offsets = append(s.Offsets, Position{TopicPartition: tp, TopicID: c.topicID, Offset: c.offset})
+// Activity calls `yield` for each consumer group, in no order, until it returns false. It reads no offset, and does
+// not set IsNamed. Every time that it reports is in the log, so a new coordinator reports the same.
+func (m *Machine) Activity(yield func(groupseries.Group) bool) {
+	for name, g := range m.groups {
+		_, _, members := g.shown()
+		size := groupseries.Size{Topics: len(g.offsets), Offsets: g.commits.offsets}
+		if !yield(groupseries.Group{Name: name, Members: members, ActiveAt: max(g.since, g.commits.last), Size: size}) {
+			return
 		}
-		all = append(all, s)
 	}
-	for _, g := range m.shares.table.Summaries() {
-		all = append(all, Summary{Group: g.Group, State: g.State, Members: g.Members})
+}
+
+// Activity is like Machine.Activity, for the share groups.
+func (c *Shares) Activity(yield func(groupseries.Group) bool) { c.table.Activity(yield) }
+
+// AppendOffsets appends the committed offsets of a consumer group to `list`, in no order. They may include changes
+// that are not committed yet, so they are for metrics and not for clients.
+func (m *Machine) AppendOffsets(list []Position, name string) []Position {
+	g, catalog := m.groups[name], m.catalog()
+	if g == nil {
+		return list
 	}
-	return all, hidden
+	for key, offsets := range g.offsets {
+		var id kafka.TopicID
+		topic := listedAs(catalog, key, id)
+		for index, c := range offsets.partitions {
+			if c.topicID != id {
+				id, topic = c.topicID, listedAs(catalog, key, c.topicID)
+			}
+			if topic != "" {
+				list = append(list, Position{kafka.TopicPartition{Topic: topic, Partition: index}, id, c.offset})
+			}
+		}
+	}
+	return list
 }
 
 // EachGroup calls `visit` with the committed offsets of each consumer group, in no order. It leaves out the offsets in

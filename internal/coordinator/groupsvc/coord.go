@@ -66,6 +66,7 @@ type Coordinator struct {
 	o        Options
 	host     *coordruntime.Host[*groups, group.Removed]
 	settings func() *config.Broker
+	wall     func() kafka.Timestamp
 	assigner *assigner
 	unbegun  chan struct{}
 	group    sync.WaitGroup
@@ -76,6 +77,7 @@ type Coordinator struct {
 	missed                   atomic.Int64 // see MissedCount
 	cuts                     truncationCache
 	events                   eventLog
+	lastSeries               lastSeries
 }
 
 // New makes a coordinator without groups. Start begins its work.
@@ -85,7 +87,7 @@ func New(o Options) *Coordinator {
 
 // newOn is New with the parts of a broker that calls need.
 func newOn(o Options, partitions coordruntime.Partitions, settings func() *config.Broker, wall func() kafka.Timestamp) *Coordinator {
-	c := &Coordinator{o: o, settings: settings, assigner: newAssigner(), unbegun: make(chan struct{}, 1)}
+	c := &Coordinator{o: o, settings: settings, wall: wall, assigner: newAssigner(), unbegun: make(chan struct{}, 1)}
 	c.host = coordruntime.New(coordruntime.Options[*groups, group.Removed]{
 		Topic: OffsetsTopic, Noun: "consumer groups", Broker: partitions, Image: o.Image, Submit: o.Submit,
 		Wall: wall, Clock: o.Clock, Log: o.Log, Faults: o.Faults.Faults,

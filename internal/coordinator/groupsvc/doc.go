@@ -41,6 +41,7 @@
 //	expire.go   offsets expire, by settings that the controller has confirmed
 //	weight.go   the bound of what all groups hold
 //	summary.go  what metrics show of groups
+//	series.go   which groups appear in the metrics
 //	history.go  log lines, counts and reports of rebalances
 //	state.go    what health says of them
 //	faults.go   planted faults, for proving the rigs

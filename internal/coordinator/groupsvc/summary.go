@@ -5,21 +5,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Summaries lists the groups that are coordinated here and loaded, with at most
-// so many positions in all; hidden is how many more there are.
-func (c *Coordinator) Summaries(most int) (all []group.Summary, hidden int) {
-	for _, s := range c.host.Shards() {
-		s.Inspect(func(m *groups) {
-			part, more := m.Summaries(most)
-			for i := range part {
-				most -= len(part[i].Offsets)
-			}
-			all, hidden = append(all, part...), hidden+more
-		})
-	}
-	return all, hidden
-}
-
 // EachGroup calls `visit` with the committed offsets of each consumer group that is coordinated here and loaded. The
 // calls are made under the lock of a shard, so `visit` must not block.
 func (c *Coordinator) EachGroup(visit func(name string, offsets []group.Position)) {

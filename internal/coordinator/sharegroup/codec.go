@@ -204,8 +204,8 @@ func OwnsKey(key []byte) bool {
 }
 
 // Replay applies a record for whose key OwnsKey is true. An unknown value version is an error, because a
-// share-partition that loses its state would skip records.
-func (t *Table) Replay(record effect.Record) error {
+// share-partition that loses its state would skip records. `written` is the record's timestamp.
+func (t *Table) Replay(record effect.Record, written kafka.Timestamp) error {
 	k, v, has := bin.NewReader(record.Key), bin.NewReader(record.Value), record.Value != nil
 	kind, name := k.Int16(), k.String(false)
 	if has {
@@ -228,7 +228,7 @@ func (t *Table) Replay(record effect.Record) error {
 	if err := errors.Join(k.Done(), v.Done()); err != nil {
 		return err
 	}
-	e.apply(t, 0)
+	t.apply(e, 0, written)
 	return nil
 }
 

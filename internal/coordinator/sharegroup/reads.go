@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -32,6 +33,16 @@ func (t *Table) Summaries() (list []Summary) {
 		list = append(list, Summary{g.name, g.stateName(), len(g.members)})
 	}
 	return list
+}
+
+// Activity calls `yield` for each share group, in no order, until it returns false. It does not set IsNamed.
+func (t *Table) Activity(yield func(groupseries.Group) bool) {
+	for name, g := range t.groups {
+		size := groupseries.Size{Topics: len(g.topics)}
+		if !yield(groupseries.Group{Name: name, Members: len(g.members), ActiveAt: g.activeAt, Size: size}) {
+			return
+		}
+	}
 }
 
 // Describe returns the ShareGroupDescribe result for one group, which must exist.

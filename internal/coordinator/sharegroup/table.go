@@ -39,6 +39,8 @@ type group struct {
 	members map[string]*member
 	topics  map[string]topicSize // topics holds the id and partition count that each topic had when the group began to read it.
 	states  map[kafka.TopicIDPartition]*state
+	// activeAt is the time of the newest record that is not a state, by the wall clock. See Table.apply.
+	activeAt kafka.Timestamp
 }
 
 // topicSize is a topic id with the topic's partition count. In group.topics, the zero value means that every
@@ -98,10 +100,30 @@ func (s *Step) isFull() bool { return s.Room < 2*math.MaxInt16+1024 }
 // write adds a record to the step's batch, and applies it to the table in the same way as a replay.
 func (t *Table) write(s *Step, r entry) {
 	before := t.weight
-	r.apply(t, s.Seq)
+	t.apply(r, s.Seq, s.Wall)
 	s.FreeMemory -= t.weight.Members - before.Members
 	s.FreeStateBytes -= t.weight.States - before.States
 	s.Write(effect.Record{Key: r.key(), Value: r.value()})
+}
+
+// apply applies a record that was written at the time `written`. A state is no sign of activity, because partition
+// leaders also store states for groups without members, for example after an election.
+func (t *Table) apply(r entry, seq effect.Seq, written kafka.Timestamp) {
+	r.apply(t, seq)
+	var name string
+	switch r := r.(type) {
+	case groupEntry:
+		name = r.name
+	case memberEntry:
+		name = r.group
+	case topicEntry:
+		name = r.group
+	default:
+		return
+	}
+	if g := t.groups[name]; g != nil {
+		g.activeAt = max(g.activeAt, written)
+	}
 }
 
 // Has reports whether a share group with the given name exists.

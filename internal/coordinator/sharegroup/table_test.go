@@ -203,7 +203,7 @@ func TestReplay_EveryCompactionGivesTheSameTable(t *testing.T) {
 			if i < cleaned && (overtaken || r.Value == nil) {
 				continue
 			}
-			if err := again.Replay(r); err != nil {
+			if err := again.Replay(r, 0); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -220,7 +220,7 @@ func FuzzReplay(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		b := busyBench()
-		if !OwnsKey(key) || b.Replay(effect.Record{Key: key, Value: value}) != nil {
+		if !OwnsKey(key) || b.Replay(effect.Record{Key: key, Value: value}, 0) != nil {
 			return
 		}
 		b.around.Now = 100_000

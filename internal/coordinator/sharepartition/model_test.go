@@ -164,7 +164,7 @@ func (m *model) storingMoment(l *leader) sharepartition.ClockReading {
 func (m *model) replayed() *sharegroup.Table {
 	table := &sharegroup.Table{}
 	for _, r := range slices.Concat(m.batches[:m.committed]...) {
-		if err := table.Replay(r); err != nil {
+		if err := table.Replay(r, 0); err != nil {
 			m.failf("replay: %v", err)
 		}
 	}

@@ -24,8 +24,13 @@ type PartitionStats struct {
 
 // MeasureAll returns the statistics of the share-partitions of all groups that this broker coordinates, except for
 // deleted topics. Known is false for a share-partition that has no state yet.
-func (d *Dispatcher) MeasureAll(ctx context.Context) (list []PartitionStats) {
-	image, states := d.o.Image().Served(), d.o.Groups.AllSharePartitions()
+func (d *Dispatcher) MeasureAll(ctx context.Context) []PartitionStats {
+	return d.MeasureNamed(ctx, d.o.Groups.AllSharePartitions())
+}
+
+// MeasureNamed is like MeasureAll, for the given share-partitions only.
+func (d *Dispatcher) MeasureNamed(ctx context.Context, states []sharegroup.State) (list []PartitionStats) {
+	image := d.o.Image().Served()
 	for i, figures := range d.Measure(ctx, states) {
 		if t := image.TopicByID(states[i].TopicID); t != nil {
 			list = append(list, PartitionStats{states[i].Group, t.Name, states[i].Partition, figures})

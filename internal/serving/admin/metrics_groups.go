@@ -21,9 +21,27 @@ func groupStreams(v *View) []stream {
 		{gauge, "kafka_consumergroup_current_offset", "Committed position.", each(positionValue(committed).putEach)},
 		{gauge, "kafka_consumergroup_lag", "Records between the committed offset and the high watermark.",
 			each(positionValue(lag).putEach)},
-		{gauge, "kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.",
-			each(positionValue(committed).putSums)},
-		{gauge, "kafka_consumergroup_lag_sum", "Lag, summed over the topic.", each(positionValue(lag).putSums)},
+		{gauge, "kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.", each(putCommittedSums)},
+		{gauge, "kafka_consumergroup_lag_sum", "Lag, summed over the topic.", each(putLagSums)},
+	}
+}
+
+// GroupSum holds the sums of one group over all its committed offsets in one topic.
+type GroupSum struct {
+	Committed, Lag float64
+	LacksLag       bool // LacksLag is true if some high watermark is not known, so that Lag is too small.
+}
+
+// Add counts a committed offset in the sums of its topic. If `hasSeries` is true, the offset also gets its own series.
+func (g *Group) Add(p Position, hasSeries bool) {
+	if g.Sums == nil {
+		g.Sums = map[string]GroupSum{}
+	}
+	sum := g.Sums[p.Topic]
+	behind, known := lag(p)
+	g.Sums[p.Topic] = GroupSum{Committed: sum.Committed + float64(p.Committed), Lag: sum.Lag + behind, LacksLag: sum.LacksLag || !known}
+	if hasSeries {
+		g.Positions = append(g.Positions, p)
 	}
 }
 
@@ -43,17 +61,16 @@ func (of positionValue) putEach(e *exposition, group string, g *Group) {
 	}
 }
 
-// putSums leaves out the topics of which a value is not known: their sums would be too small.
-func (of positionValue) putSums(e *exposition, group string, g *Group) {
-	sums, partly := map[string]float64{}, map[string]bool{}
-	for _, p := range g.Positions {
-		value, known := of(p)
-		sums[p.Topic] += value
-		partly[p.Topic] = partly[p.Topic] || !known
+func putCommittedSums(e *exposition, group string, g *Group) {
+	for _, topic := range slices.Sorted(maps.Keys(g.Sums)) {
+		e.put(g.Sums[topic].Committed, "consumergroup", group, "topic", label(topic))
 	}
-	for _, topic := range slices.Sorted(maps.Keys(sums)) {
-		if !partly[topic] {
-			e.put(sums[topic], "consumergroup", group, "topic", label(topic))
+}
+
+func putLagSums(e *exposition, group string, g *Group) {
+	for _, topic := range slices.Sorted(maps.Keys(g.Sums)) {
+		if sum := g.Sums[topic]; !sum.LacksLag {
+			e.put(sum.Lag, "consumergroup", group, "topic", label(topic))
 		}
 	}
 }

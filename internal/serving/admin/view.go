@@ -103,8 +103,10 @@ type Logins struct {
 
 // Group is one consumer group that is coordinated here.
 type Group struct {
-	Name      string
-	Members   int
+	Name    string
+	Members int
+	// Sums has an entry for each topic. Positions is empty if the group has no series for single partitions.
+	Sums      map[string]GroupSum
 	Positions []Position
 }
 
