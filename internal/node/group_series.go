@@ -32,8 +32,8 @@ func (n *Node) fillGroups(v *admin.View, series groupsvc.Series) {
 			})
 		}
 		for _, p := range offsets {
-			shown.Add(admin.Position{Topic: p.Topic, Index: p.Partition, Committed: p.Offset, HighWatermark: highWatermark(p.TopicPartition)},
-				hasPartitions)
+			mark := highWatermark(p.TopicPartition)
+			shown.Add(admin.Position{Topic: p.Topic, Index: p.Partition, Committed: p.Offset, HighWatermark: mark}, hasPartitions)
 		}
 		v.Groups = append(v.Groups, shown)
 	}

@@ -182,6 +182,7 @@ func TestGroupSeries_AbandonedGroupsHideNoneInUse(t *testing.T) {
 		b.shareHeartbeat("z-crashed-queue", joins)
 		<-time.After(time.Second)
 		b.abandon(1100, 250)
+		b.missRecords()
 		b.restart()
 		b.join("z-crashed")()
 		b.shareHeartbeat("z-crashed-queue", leaves)
@@ -193,12 +194,13 @@ func TestGroupSeries_AbandonedGroupsHideNoneInUse(t *testing.T) {
 		b.wantSeries(scrape, "z-running")
 		b.wantSeries(scrape, "z-crashed")
 		for series, want := range map[string]int{
-			`kafka_consumergroup_lag_sum{consumergroup="z-named"`: 1,
-			`kafka_consumergroup_members{consumergroup="console-`: 1000,
-			`kafka_consumergroup_members{consumergroup="queue-`:   200,
-			"holdfast_queues_hidden 50\n":                         1,
-			"holdfast_group_positions_hidden 31020\n":             1, // 66 of the 1,100 groups fit into 2,000 offsets
-			"groups-without-metrics\"} 1":                         0,
+			`kafka_consumergroup_lag_sum{consumergroup="z-named"`:        1,
+			`kafka_consumergroup_members{consumergroup="console-`:        1000,
+			`kafka_consumergroup_members{consumergroup="queue-`:          200,
+			`holdfast_group_missed_unaccepted{consumergroup="z-running"`: 1,
+			"holdfast_group_missed_unlisted 103\n":                       1,
+			"holdfast_queues_hidden 50\n":                                1,
+			"holdfast_group_positions_hidden 31020\n":                    1, // 66 of the 1,100 groups fit into 2,000 offsets
 		} {
 			if got := strings.Count(scrape, series); got != want {
 				t.Errorf("the scrape has %q %d times, want %d", series, got, want)
@@ -229,29 +231,49 @@ func TestGroupSeries_HealthNamesAGroupInUseThatIsLeftOut(t *testing.T) {
 	})
 }
 
+// missRecords has the coordinators record a gap for every consumer group, as after a deletion by retention.
+func (b *groupsBroker) missRecords() {
+	orders := b.quorum.Image().TopicByName("orders")
+	removal := wire.TellRemovalsRequestRemoval{TopicID: orders.ID, To: 2, Cause: int8(wire.MissedByRetention)}
+	for p := range int32(b.broker.Settings().OffsetsPartitions) {
+		q := &wire.TellRemovalsRequest{Coordinators: []wire.TellRemovalsRequestCoordinator{{Partition: p}},
+			Removals: []wire.TellRemovalsRequestRemoval{removal}}
+		b.call(func(w *purgatory.Waiter) *groupsvc.Ticket { return b.coord.NoteRemovals(w, q)[0] })
+	}
+}
+
 // BenchmarkScrape_AbandonedGroups measures GET /metrics on a broker with 12 running groups of each type, and with
 // many groups that were abandoned two hours ago. The large case must take at most twice as long as the small one.
-func BenchmarkScrape_AbandonedGroups(bench *testing.B) {
-	for _, size := range []struct{ consumers, shares int }{{3000, 700}, {30_000, 7000}} {
-		bench.Run(fmt.Sprintf("groups=%d,share_groups=%d", size.consumers, size.shares), func(bench *testing.B) {
-			b := startGroupsBroker(bench)
-			b.abandon(size.consumers, size.shares)
-			b.restart()
-			const running = 12
-			for i := range running {
-				b.commit(fmt.Sprint("running-", i))
-				b.join(fmt.Sprint("running-", i))
-				b.shareHeartbeat(fmt.Sprint("running-", i, "-queue"), joins)
-			}
-			b.await("every share-partition has a state", func() bool { return len(b.coord.UninitializedShares()) == 0 })
-			var scrape string
-			for bench.Loop() {
-				scrape = b.get("/metrics")
-			}
-			for i := range running {
-				b.wantSeries(scrape, fmt.Sprint("running-", i))
-			}
-			bench.ReportMetric(float64(strings.Count(scrape, "\n")), "lines")
-		})
+func BenchmarkScrape_AbandonedGroups(b *testing.B) {
+	for _, haveMissed := range []bool{false, true} {
+		for _, size := range []struct{ consumers, shares int }{{3000, 700}, {30_000, 7000}} {
+			b.Run(fmt.Sprintf("missed=%t/groups=%d/share_groups=%d", haveMissed, size.consumers, size.shares), func(b *testing.B) {
+				broker := startGroupsBroker(b)
+				broker.abandon(size.consumers, size.shares)
+				if haveMissed {
+					broker.missRecords()
+				}
+				broker.restart()
+				broker.measureScrapes(b)
+			})
+		}
 	}
+}
+
+func (b *groupsBroker) measureScrapes(bench *testing.B) {
+	const running = 12
+	for i := range running {
+		b.commit(fmt.Sprint("running-", i))
+		b.join(fmt.Sprint("running-", i))
+		b.shareHeartbeat(fmt.Sprint("running-", i, "-queue"), joins)
+	}
+	b.await("every share-partition has a state", func() bool { return len(b.coord.UninitializedShares()) == 0 })
+	var scrape string
+	for bench.Loop() {
+		scrape = b.get("/metrics")
+	}
+	for i := range running {
+		b.wantSeries(scrape, fmt.Sprint("running-", i))
+	}
+	bench.ReportMetric(float64(strings.Count(scrape, "\n")), "lines")
 }

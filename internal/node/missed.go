@@ -1,15 +1,19 @@
 package node
 
 import (
+	"cmp"
+	"strings"
+
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/admin"
 )
 
-// maxGroupSeries limits the (group, topic) pairs in each metric about unread or missed records. The pairs with the
-// largest values are kept.
+// maxGroupSeries limits the (group, topic) pairs in each metric about unread or missed records.
 const maxGroupSeries = 1000
 
 func (n *Node) fillUnread(v *admin.View) {
@@ -20,27 +24,59 @@ func (n *Node) fillUnread(v *admin.View) {
 	for _, partitions := range n.broker.RefusingPartitions() {
 		v.Unread.Refusing += partitions
 	}
-	missed := n.coord.Missed()
-	for _, x := range missed[:min(len(missed), maxGroupSeries)] {
-		v.Unread.Missed = append(v.Unread.Missed, admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets})
+	missed, count := n.worstMissed(maxGroupSeries)
+	for _, x := range missed {
+		v.Unread.Missed = append(v.Unread.Missed, x.GroupAmount)
 	}
-	v.Unread.MissedUnlisted = len(missed) - len(v.Unread.Missed)
+	v.Unread.MissedUnlisted = count - len(missed)
 	v.Unread.MissedCount = n.coord.MissedCount()
+}
+
+// missedOffsets is the number of offsets that a group has missed in a topic, and how it uses the topic.
+type missedOffsets struct {
+	admin.GroupAmount
+	use healthcheck.GroupUse
+}
+
+// compare puts groups that may be abandoned last, and otherwise the largest number first.
+func (a missedOffsets) compare(b missedOffsets) int {
+	switch {
+	case a.use.Warns() && !b.use.Warns():
+		return -1
+	case b.use.Warns() && !a.use.Warns():
+		return 1
+	case a.Amount != b.Amount:
+		return cmp.Compare(b.Amount, a.Amount)
+	case a.Group != b.Group:
+		return strings.Compare(a.Group, b.Group)
+	}
+	return strings.Compare(a.Topic, b.Topic)
+}
+
+// worstMissed returns the first `most` pairs of group and topic with missed offsets, and how many there are in all.
+func (n *Node) worstMissed(most int) (list []missedOffsets, count int) {
+	worst := groupseries.Top[missedOffsets]{Max: most, Compare: missedOffsets.compare}
+	n.coord.EachMissed(func(x group.MissedTotal) {
+		count++
+		use := healthcheck.GroupUse{IsAwaited: x.IsNamed, HasMembers: x.HasMembers, HasResumed: healthcheck.HasResumed(x.Gaps)}
+		worst.Add(missedOffsets{admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets}, use})
+	})
+	return worst.Sorted(), count
 }
 
 // missedChecks returns health warnings about groups that have missed records. It omits groups that may be abandoned.
 func (n *Node) missedChecks() (list []finding.Finding) {
-	for _, x := range n.coord.Missed() {
-		use := healthcheck.GroupUse{IsAwaited: x.IsNamed, HasMembers: x.HasMembers, HasResumed: healthcheck.HasResumed(x.Gaps)}
-		if !use.Warns() || len(list) == maxUnreadChecks {
+	missed, _ := n.worstMissed(maxUnreadChecks)
+	for _, x := range missed {
+		if !x.use.Warns() {
 			continue
 		}
 		named := ""
-		if x.IsNamed {
+		if x.use.IsAwaited {
 			named = ", which retention.groups names,"
 		}
 		list = append(list, finding.MissedRecords.Newf("group %q%s has missed %s of topic %s. See `%s`", x.Group,
-			named, units.Plural(x.Offsets, "offset"), x.Topic, shell.Holdfast("group describe", x.Group)))
+			named, units.Plural(x.Amount, "offset"), x.Topic, shell.Holdfast("group describe", x.Group)))
 	}
 	return list
 }

@@ -44,7 +44,7 @@ func TestAssess_GroupsThatMayBeAbandonedShareOneFinding(t *testing.T) {
 	}
 	r := assessReaders(readers, missed...)
 	if len(r.Findings) != 2 || len(r.Advice) != 1 {
-		t.Fatalf("%d findings and %d pieces of advice, want 2 about the groups in use and 1 about the others", len(r.Findings), len(r.Advice))
+		t.Fatalf("%d findings and %d pieces of advice, want 2 about groups in use and 1 about the rest", len(r.Findings), len(r.Advice))
 	}
 	f := r.Advice[0]
 	got := f.Text + "\n" + f.Why + "\n" + f.Fix

@@ -183,17 +183,17 @@ func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupM
 		if s.Name == "" || s.Deleted {
 			continue
 		}
-		list = append(list, wire.DescribeGroupsResponseGroupMissed{Topic: s.Name, TopicID: id, Total: h.total, Gaps: h.described()})
+		list = append(list, wire.DescribeGroupsResponseGroupMissed{Topic: s.Name, TopicID: id, Total: h.total,
+			Gaps: h.appendDescribed(nil)})
 	}
 	slices.SortFunc(list, func(a, b wire.DescribeGroupsResponseGroupMissed) int { return cmp.Compare(a.Topic, b.Topic) })
 	return list
 }
 
-func (h *gapHistory) described() []wire.DescribeGroupsResponseGroupMissedGap {
-	list := make([]wire.DescribeGroupsResponseGroupMissedGap, len(h.gaps))
-	for i, x := range h.gaps {
-		list[i] = wire.DescribeGroupsResponseGroupMissedGap{Partition: int32(x.partition), From: int64(x.from), To: int64(x.to),
-			Timestamp: int64(x.at), Cause: int8(x.cause), SkippedFrom: int64(x.skippedFrom()), SkippedTo: int64(x.skippedTo)}
+func (h *gapHistory) appendDescribed(list []wire.DescribeGroupsResponseGroupMissedGap) []wire.DescribeGroupsResponseGroupMissedGap {
+	for _, x := range h.gaps {
+		list = append(list, wire.DescribeGroupsResponseGroupMissedGap{Partition: int32(x.partition), From: int64(x.from), To: int64(x.to),
+			Timestamp: int64(x.at), Cause: int8(x.cause), SkippedFrom: int64(x.skippedFrom()), SkippedTo: int64(x.skippedTo)})
 	}
 	return list
 }
@@ -215,8 +215,8 @@ func (m *Machine) ListMissed() Read[[]wire.ListGroupsResponseGroup] {
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}
 }
 
-// MissedTotal is the number of offsets that a group has missed in one topic. It may include changes
-// that are not committed yet.
+// MissedTotal is the number of offsets that a group has missed in one topic. It may include changes that are not
+// committed yet.
 type MissedTotal struct {
 	Group, Topic string
 	Offsets      int64
@@ -225,18 +225,27 @@ type MissedTotal struct {
 	Gaps         []wire.DescribeGroupsResponseGroupMissedGap
 }
 
-// AppendMissed appends a MissedTotal for every group and topic with gaps to `all`, in no particular order.
-func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
+// EachMissed calls `visit` for every group and topic with gaps, in no particular order. Gaps is valid only during the
+// call.
+func (m *Machine) EachMissed(visit func(MissedTotal)) {
+	var gaps []wire.DescribeGroupsResponseGroupMissedGap
+	states := map[kafka.TopicID]TopicState{}
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
-			if s := m.topicState(id); s.Name != "" && !s.Deleted {
-				x := MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, Gaps: h.described()}
-				x.IsNamed, x.HasMembers = m.useOf(group, s)
-				all = append(all, x)
+			s, known := states[id]
+			if !known {
+				s = m.topicState(id)
+				states[id] = s
 			}
+			if s.Name == "" || s.Deleted {
+				continue
+			}
+			gaps = h.appendDescribed(gaps[:0])
+			x := MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, Gaps: gaps}
+			x.IsNamed, x.HasMembers = m.useOf(group, s)
+			visit(x)
 		}
 	}
-	return all
 }
 
 // TakeMissedCount returns how many offsets groups were found to have missed since the last call, and resets the

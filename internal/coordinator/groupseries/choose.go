@@ -94,28 +94,17 @@ func (g Group) comesFirst() bool { return g.Members > 0 || g.IsNamed }
 
 // split returns all groups in use, the `idleMax` most recently active idle groups in order, and the size of all groups.
 func split(groups iter.Seq[Group], idleMax int, now kafka.Timestamp) (inUse, idle []Group, total Size) {
-	var dropped *Group // the most recently active group that was dropped from `idle`
-	trim := func() {
-		slices.SortFunc(idle, newestFirst)
-		if len(idle) > idleMax {
-			dropped, idle = new(idle[idleMax]), idle[:idleMax]
-		}
-	}
+	newest := Top[Group]{Max: idleMax, Compare: newestFirst}
 	for g := range groups {
 		total.Topics += g.Topics
 		total.Offsets += g.Offsets
-		switch {
-		case g.comesFirst() || now-g.ActiveAt < inUseFor:
+		if g.comesFirst() || now-g.ActiveAt < inUseFor {
 			inUse = append(inUse, g)
-		case dropped == nil || newestFirst(g, *dropped) < 0:
-			idle = append(idle, g)
-			if len(idle) > 2*idleMax {
-				trim()
-			}
+		} else {
+			newest.Add(g)
 		}
 	}
-	trim()
-	return inUse, idle, total
+	return inUse, newest.Sorted(), total
 }
 
 func newestFirst(a, b Group) int {

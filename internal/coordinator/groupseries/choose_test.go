@@ -44,7 +44,8 @@ func TestChoose_TakesTheMostUsefulGroups(t *testing.T) {
 		}
 		hidden := Size{Topics: len(groups) - len(c.Shown), Offsets: 30}
 		if c.Hidden != hidden || !c.HasPartitions("e-running") || c.HasPartitions("c-crashed") {
-			t.Errorf("with room for %d: hidden %+v and partitions of %v, want %+v and those of the first two", limit, c.Hidden, c.detailed, hidden)
+			t.Errorf("with room for %d: hidden %+v and partitions of %v, want %+v and those of the first two",
+				limit, c.Hidden, c.detailed, hidden)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package groupsvc
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -52,16 +51,12 @@ func (c *Coordinator) DescribeMissed(w *purgatory.Waiter, version int16, name st
 	})
 }
 
-// Missed returns the number of missed offsets per group and topic, largest first, for the groups that are loaded on
-// this broker.
-func (c *Coordinator) Missed() (all []group.MissedTotal) {
+// EachMissed calls `visit` with the missed offsets of each group and topic, for the groups that are loaded on this
+// broker. The calls are made under the lock of a shard, so `visit` must not block. See group.Machine.EachMissed.
+func (c *Coordinator) EachMissed(visit func(group.MissedTotal)) {
 	for _, s := range c.host.Shards() {
-		s.Inspect(func(m *groups) { all = m.AppendMissed(all) })
+		s.Inspect(func(m *groups) { m.EachMissed(visit) })
 	}
-	slices.SortFunc(all, func(a, b group.MissedTotal) int {
-		return cmp.Or(cmp.Compare(b.Offsets, a.Offsets), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic))
-	})
-	return all
 }
 
 // MissedCount returns the total number of offsets that groups were found to have missed since this broker started.

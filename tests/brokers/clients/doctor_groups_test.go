@@ -225,3 +225,22 @@ func TestDoctor_WhatIsDeletedMeanwhileCausesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestDoctor_AShareGroupWithoutMembersGetsItsOwnCommand(t *testing.T) {
+	withShareRig(t, 1, nil, func(y fixture.ShareCluster) {
+		y.Fill(20)
+		mustSeek(y, 0)
+		y.SetTopic("jobs", "retention.bytes", "10")
+		<-time.After(time.Second)
+		_, r := diagnose(fixture.GapClusterOf(y.Cluster, y.Admin))
+		const own, shared = "--append retention.groups=work", "--set retention.groups=work"
+		if got := fmt.Sprint(r.Topic("jobs").Advice); !strings.Contains(got, own) {
+			y.T.Errorf("without a member, the advice is %s, want %q", got, own)
+		}
+		y.JoinConsumer("a")
+		_, r = diagnose(fixture.GapClusterOf(y.Cluster, y.Admin))
+		if got := fmt.Sprint(r.Topic("jobs").Findings); !strings.Contains(got, shared) {
+			y.T.Errorf("with a member, the findings are %s, want %q", got, shared)
+		}
+	})
+}
