@@ -16,6 +16,7 @@ import (
 // maxGroupSeries limits the (group, topic) pairs in each metric about unread or missed records.
 const maxGroupSeries = 1000
 
+// fillUnread must follow the checks, whose list of missed offsets it reuses.
 func (n *Node) fillUnread(v *admin.View) {
 	waits := n.broker.GroupRetentionReport().Waits
 	for _, w := range waits[:min(len(waits), maxGroupSeries)] {
@@ -24,11 +25,11 @@ func (n *Node) fillUnread(v *admin.View) {
 	for _, partitions := range n.broker.RefusingPartitions() {
 		v.Unread.Refusing += partitions
 	}
-	missed, count := n.worstMissed(maxGroupSeries)
-	for _, x := range missed {
+	missed := n.lastMissed.Load()
+	for _, x := range missed.worst {
 		v.Unread.Missed = append(v.Unread.Missed, x.GroupAmount)
 	}
-	v.Unread.MissedUnlisted = count - len(missed)
+	v.Unread.MissedUnlisted = missed.count - len(missed.worst)
 	v.Unread.MissedCount = n.coord.MissedCount()
 }
 
@@ -53,23 +54,30 @@ func (a missedOffsets) compare(b missedOffsets) int {
 	return strings.Compare(a.Topic, b.Topic)
 }
 
-// worstMissed returns the first `most` pairs of group and topic with missed offsets, and how many there are in all.
-func (n *Node) worstMissed(most int) (list []missedOffsets, count int) {
-	worst := groupseries.Top[missedOffsets]{Max: most, Compare: missedOffsets.compare}
+// missedList holds the first maxGroupSeries pairs of group and topic with missed offsets, and counts all of them.
+type missedList struct {
+	worst []missedOffsets
+	count int
+}
+
+// listMissed reads the gaps of every group, so a scrape calls it only once.
+func (n *Node) listMissed() *missedList {
+	worst, count := groupseries.Top[missedOffsets]{Max: maxGroupSeries, Compare: missedOffsets.compare}, 0
 	n.coord.EachMissed(func(x group.MissedTotal) {
 		count++
 		use := healthcheck.GroupUse{IsAwaited: x.IsNamed, HasMembers: x.HasMembers, HasResumed: healthcheck.HasResumed(x.Gaps)}
 		worst.Add(missedOffsets{admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets}, use})
 	})
-	return worst.Sorted(), count
+	return &missedList{worst.Sorted(), count}
 }
 
 // missedChecks returns health warnings about groups that have missed records. It omits groups that may be abandoned.
 func (n *Node) missedChecks() (list []finding.Finding) {
-	missed, _ := n.worstMissed(maxUnreadChecks)
-	for _, x := range missed {
-		if !x.use.Warns() {
-			continue
+	missed := n.listMissed()
+	n.lastMissed.Store(missed)
+	for _, x := range missed.worst {
+		if !x.use.Warns() || len(list) == maxUnreadChecks {
+			break
 		}
 		named := ""
 		if x.use.IsAwaited {

@@ -141,6 +141,7 @@ type Node struct {
 	own          []string // how others may write the addresses of the listeners
 	adminAt      string
 	adminOpen    atomic.Bool // admin and adminAt are set
+	lastMissed   atomic.Pointer[missedList]
 	// present is what other brokers reach while the start goes on.
 	present atomic.Pointer[present]
 	waits   atomic.Pointer[string] // what the start waits for; nil: nothing
