@@ -28,6 +28,8 @@ type statusCluster struct {
 	registered []kmsg.DescribeClusterResponseBroker // the fenced brokers
 	voters     []kmsg.DescribeQuorumResponseTopicPartitionReplicaState
 	topics     []kmsg.MetadataResponseTopic
+	// listed replaces the brokers in the metadata, which otherwise has only this one, as broker 0.
+	listed []kmsg.MetadataResponseBroker
 	// onPort serves status requests on the client port. If it is nil, only the admin listener does.
 	onPort func(*kmsg.DescribeClusterRequest, *kmsg.DescribeClusterResponse)
 }
@@ -78,6 +80,9 @@ func (s *statusCluster) start(t *testing.T) string {
 		id := "cluster"
 		m.ClusterID, m.ControllerID, m.Topics = &id, s.controller, s.topics
 		m.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 0, Host: host, Port: port}}
+		if s.listed != nil {
+			m.Brokers = s.listed
+		}
 	})
 	control(kmsg.DescribeCluster, func(req kmsg.Request, out kmsg.Response) {
 		out.(*kmsg.DescribeClusterResponse).Brokers = s.registered

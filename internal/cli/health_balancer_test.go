@@ -48,8 +48,8 @@ func TestHealth_CallsAFencedBrokerRunningOnlyIfItAnswers(t *testing.T) {
 	}{
 		"dead behind a balancer": {closing.Addr().String(), reach.NoConnection, "is down: nothing answers there"},
 		"starting or just dead":  {closing.Addr().String(), reach.Healthy, "is fenced and has not answered, but passed"},
-		"just frozen":            {silent.Addr().String(), reach.Healthy, "is fenced, and its address accepts connections but does"},
-		"frozen":                 {silent.Addr().String(), reach.Unverified, "is fenced, and its address accepts connections but does"},
+		"just frozen":            {silent.Addr().String(), reach.Healthy, "accepts connections but does not answer"},
+		"frozen":                 {silent.Addr().String(), reach.Unverified, "accepts connections but does not answer"},
 		"cut off":                {answering, reach.NoConnection, "is running, but fenced"},
 	} {
 		host, port := hostPort(t, x.address)

@@ -18,16 +18,12 @@ func (n *Node) rackChecks(image *meta.Image) []finding.Finding {
 	if quorum.Leader != n.dir.Identity().NodeID {
 		return nil
 	}
-	list := finding.Found(healthcheck.MissingRacks(image), n.rackLayout.check(image))
-	named := config.Voters(image.Config(meta.ClusterResource()))
-	if len(named) == 0 {
-		return list
-	}
 	var automatic []kafka.BrokerID
 	for _, v := range lifecycle.NextVoters(quorum.Voters, image, func(kafka.BrokerID) bool { return false }) {
 		automatic = append(automatic, v.Node)
 	}
-	return append(list, finding.Found(healthcheck.VotersInOneRack(image, named, automatic))...)
+	votes := healthcheck.VotersInOneRack(image, config.Voters(image.Config(meta.ClusterResource())), automatic, n.addressOf)
+	return finding.Found(healthcheck.MissingRacks(image), n.rackLayout.check(image), votes)
 }
 
 // rackLayoutCache holds the result of healthcheck.ReplicasInOneRack for one metadata offset, because that check visits

@@ -294,7 +294,7 @@ func (s *survey) shouldRecheckVoters() bool {
 	}
 	return slices.ContainsFunc(s.Controllers, func(x healthcheck.Controller) bool {
 		b := s.member(x.ID)
-		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || !b.Fenced && b.Silent == nil)
+		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || b.Counts())
 	})
 }
 

@@ -60,7 +60,7 @@ func (s *survey) addLeaderReports(ctx context.Context, route report.Route[report
 // noteSilent adds the brokers that have reported their status, but not their replicas, to s.Unanswered.
 func (s *survey) noteSilent(silent map[int32]error, stopping []kafka.BrokerID) {
 	for _, b := range s.Brokers {
-		if why := silent[int32(b.ID)]; why != nil && b.Silent == nil && !b.Fenced && !slices.Contains(stopping, b.ID) {
+		if why := silent[int32(b.ID)]; why != nil && b.Counts() && !slices.Contains(stopping, b.ID) {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not reported the state of its replicas: %s", b.ID, why))
 		}
 	}

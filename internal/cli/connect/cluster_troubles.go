@@ -37,7 +37,7 @@ const (
 // Condition is what cluster health knows of the brokers; nothing where all is well, or nobody can be asked.
 type Condition struct {
 	Troubles []string
-	Absent   healthcheck.Absent
+	Brokers  []healthcheck.Broker
 }
 
 // Troubles are those of the Condition.
@@ -71,7 +71,7 @@ func AskCondition(ctx context.Context, a *App) Condition {
 	if more := len(list) - troublesShown; more > 0 {
 		list = append(list[:troublesShown], fmt.Sprintf("and %d more: `%s cluster health`", more, a.Called()))
 	}
-	return Condition{Troubles: list, Absent: healthcheck.AbsentOf(seen.Brokers)}
+	return Condition{Troubles: list, Brokers: seen.Brokers}
 }
 
 // TellTroubles ends a listing with what is wrong with the brokers. Where a program reads

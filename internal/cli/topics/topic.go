@@ -330,7 +330,7 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	}
 	var absent healthcheck.Absent
 	if a.Format != command.FormatText { // which does not say what is in sync
-		absent = connect.AskCondition(ctx, a.App).Absent
+		absent = healthcheck.AbsentOf(connect.AskCondition(ctx, a.App).Brokers)
 	}
 	list, arrivals := []listedTopic{}, ops.ReassignmentsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error

@@ -157,19 +157,19 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	}
 	unknown.addSizes(list, Sizes(ctx, adm, list))
 	unknown.add("the states of compaction", a.describeCompaction(ctx, brokers, list))
-	open := a.describeReplicas(ctx, adm, brokers, list, &unknown)
+	open, condition := a.describeReplicas(ctx, adm, brokers, list, &unknown)
 	unknown.add("weak acks", a.weakAcks(ctx, open, a.adminListeners(o.admin, open), list))
 	if err := a.rates(ctx, adm, list, o.over); err != nil {
 		return err
 	}
 	a.describeMirrors(ctx, list)
-	stale := knownFromBefore(ctx, open)
+	stale := healthcheck.NoController(condition.Brokers) // Such brokers may name leaders that are gone.
 	rows := make([]any, len(list))
 	for i := range list {
 		list[i].addStoredSize()
 		list[i].Stale, rows[i] = stale, &list[i]
 	}
-	defer a.TellTroubles(ctx)
+	defer condition.Tell(a.App)
 	text := func(bool) error { return a.printTopics(list, o.short) }
 	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: text}); err != nil {
 		return err
@@ -240,16 +240,6 @@ func (a *App) printTopics(list []DescribedTopic, short bool) error {
 		}
 	}
 	return nil
-}
-
-// knownFromBefore says why brokers may name leaders that are gone; empty: they do not.
-func knownFromBefore(ctx context.Context, open []ops.Door) string {
-	statuses, _ := ops.BrokerStatuses(ctx, open)
-	var brokers []healthcheck.Broker
-	for _, s := range statuses {
-		brokers = append(brokers, ops.BrokerOfStatus(s))
-	}
-	return healthcheck.NoController(brokers)
 }
 
 // describeOffsets adds the first and the last offset of every partition, and the rate of the last minute.

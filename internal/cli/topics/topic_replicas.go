@@ -3,7 +3,6 @@ package topics
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/partitionstate"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -40,19 +41,24 @@ type describedReplica struct {
 	// stands here then.
 	Unknown string `json:"unknown,omitempty"`
 	Fault   string `json:"fault,omitempty"` // why it does not serve
-	silent  error  // silent is the error that Unknown shows.
+	silent  error  // silent is the error of the request for its report.
+	state   healthcheck.State
 }
 
 // describeReplicas adds to the topics what their brokers say of the replicas, and
-// what a write waits for.
+// what a write waits for. It also returns what health knows of the brokers.
 func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers kadm.BrokerDetails, list []DescribedTopic,
-	unknown *missingInfo) []ops.Door {
-	open := a.Doors(ctx, adm, brokers)
+	unknown *missingInfo) (open []ops.Door, condition connect.Condition) {
+	var survey fanout.Group
+	survey.Go(func() { condition = connect.AskCondition(ctx, a.App) })
+	open = a.Doors(ctx, adm, brokers)
 	statuses, silent := ops.ReplicaStatuses(ctx, open, namesOf(list))
 	reports := partitionstate.NewReports(statuses, silent)
 	electable, late := a.electable(ctx, list)
 	unknown.add("the replicas that may be elected", late)
-	live := answering(brokers, silent)
+	survey.Wait()
+	reports.Surveyed = condition.Brokers
+	live := brokers.NodeIDs()
 	for i := range list {
 		for j := range list[i].Partitions {
 			p := &list[i].Partitions[j]
@@ -64,18 +70,7 @@ func (a *App) describeReplicas(ctx context.Context, adm *kadm.Client, brokers ka
 		}
 	}
 	unknown.addReplicas(list)
-	return open
-}
-
-// answering are the brokers that are not down: without a controller the metadata goes on
-// naming those that are.
-func answering(brokers kadm.BrokerDetails, silent map[int32]error) (live []int32) {
-	for _, b := range brokers {
-		if silent[b.NodeID] == nil || ops.Listens(ops.Address(b.Host, b.Port)) {
-			live = append(live, b.NodeID)
-		}
-	}
-	return live
+	return open, condition
 }
 
 // electable asks for the replicas that could be elected besides those in sync
@@ -108,7 +103,7 @@ func (a *App) electable(ctx context.Context, list []DescribedTopic) (map[string]
 	return all, nil
 }
 
-// addReplicas fills in the state of the replicas. `live` lists the running brokers.
+// addReplicas fills in the state of the replicas. `live` lists the brokers in the metadata.
 func (p *describedPartition) addReplicas(topic string, pageCache bool, reports partitionstate.Reports, live []int32) {
 	listed := *p.judged()
 	listed.TopicPartition = kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(p.Partition)}
@@ -129,7 +124,7 @@ func (p *describedPartition) addReplicas(topic string, pageCache bool, reports p
 
 func describeReplica(x partitionstate.Replica, leader *report.PartitionStatus) describedReplica {
 	r := describedReplica{Broker: int32(x.Broker), InSync: x.InSync, Durable: x.Durable, End: x.Received, held: x.Counted,
-		LastEpoch: -1, HighWatermark: -1, Fault: x.Fault, silent: x.Silent}
+		LastEpoch: -1, HighWatermark: -1, Fault: x.Fault, silent: x.Silent, state: x.BrokerState}
 	if own := x.Own; own != nil { // `topic recover` needs the ends that belong to this last epoch.
 		r.Durable, r.End, r.LastEpoch = int64(own.Durable), int64(own.LogEnd), int32(own.LastEpoch)
 		r.HighWatermark, r.Bytes = int64(own.HighWatermark), &own.Bytes
@@ -140,17 +135,13 @@ func describeReplica(x partitionstate.Replica, leader *report.PartitionStatus) d
 			r.Left = new(max(0, leader.Bytes-x.Own.Bytes))
 		}
 	}
-	if x.Down {
-		r.silent = errDown
-	}
-	if r.silent != nil {
+	if r.state != healthcheck.Serving && r.state != healthcheck.Unknown {
+		r.Unknown = "the broker is " + r.state.String()
+	} else if r.silent != nil {
 		r.Unknown = r.silent.Error()
 	}
 	return r
 }
-
-// errDown is what is said of a replica whose broker does not run.
-var errDown = errors.New("the broker is down")
 
 // judged returns the partition's merged state, or else its metadata.
 func (p *describedPartition) judged() *healthcheck.Partition {
@@ -175,8 +166,8 @@ func (r describedReplica) cell() string {
 	switch {
 	case r.Fault != "":
 		return "offline"
-	case r.held < 0 && errors.Is(r.silent, errDown):
-		return "down"
+	case r.held < 0 && r.state.IsOut():
+		return r.state.String()
 	case r.held < 0:
 		return "?"
 	}
@@ -184,8 +175,8 @@ func (r describedReplica) cell() string {
 	if r.Lag != nil && *r.Lag > 0 {
 		text += fmt.Sprintf(" -%d", *r.Lag)
 	}
-	if errors.Is(r.silent, errDown) {
-		text += " down"
+	if r.state.IsOut() {
+		text += " " + r.state.String()
 	}
 	return text
 }

@@ -50,7 +50,7 @@ func TestDescribe_WhatAWriteWaitsFor(t *testing.T) {
 			"one is silent", 1, []int32{1, 2, 3}, nil,
 			map[int32][]report.PartitionStatus{1: status(true, 9, 9, 1), 2: status(false, 9, 9, 0)},
 			map[int32]error{3: healthcheck.ErrNoAnswer},
-			"1 write waits: broker 3 lacks 3 records", "9, 9, 6 -3",
+			"1 write waits: broker 3 is unresponsive", "9, 9, 6 -3 unresponsive",
 		},
 		{
 			"too few", 1, []int32{1}, nil, map[int32][]report.PartitionStatus{1: status(true, 9, 9, 0), 2: status(false, 7, 7, 0)}, nil,

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/position"
@@ -83,8 +84,8 @@ func (u *missingInfo) addSizes(list []DescribedTopic, failed error) {
 func (u *missingInfo) addReplicas(list []DescribedTopic) {
 	u.addPartitions("replicas", list, func(_ *DescribedTopic, p *describedPartition) error {
 		for _, r := range p.States {
-			if r.silent != nil && !errors.Is(r.silent, errDown) && !errors.Is(r.silent, ops.ErrDenied) {
-				return fmt.Errorf("broker %d: %w", r.Broker, r.silent)
+			if r.silent != nil && r.state != healthcheck.Down && !errors.Is(r.silent, ops.ErrDenied) {
+				return fmt.Errorf("broker %d: %s", r.Broker, r.Unknown)
 			}
 		}
 		return nil

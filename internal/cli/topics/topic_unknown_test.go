@@ -14,9 +14,9 @@ import (
 
 func TestUnknowns_OnlyAnswersThatWereDue(t *testing.T) {
 	list := []DescribedTopic{{Topic: "t", Partitions: []describedPartition{
-		{Leader: -1, States: []describedReplica{{Broker: 1, silent: errDown}}},
+		{Leader: -1, States: []describedReplica{{Broker: 1, silent: healthcheck.ErrNoAnswer, state: healthcheck.Down}}},
 		{Leader: 2, Bytes: new(int64), States: []describedReplica{{Broker: 2, silent: ops.ErrDenied}}},
-		{Leader: 3, States: []describedReplica{{Broker: 3, silent: healthcheck.ErrNoAnswer}}},
+		{Leader: 3, States: []describedReplica{{Broker: 3, silent: healthcheck.ErrNoAnswer, Unknown: "it does not answer"}}},
 	}}}
 	var u missingInfo
 	u.addSizes(list, nil)

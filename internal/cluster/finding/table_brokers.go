@@ -16,7 +16,7 @@ var (
 		Remedy:  "Set it, and restart the broker."})
 	RackStopsWrites = brokers.declare(Kind{Code: "rack-stops-writes", Severity: Warning, Check: "racks", IsClusterWide: true,
 		Meaning: "One rack's failure would stop writes that [a better layout](../guide/zones.md#if-health-warns) would keep going.",
-		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set auto` for votes."})
+		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set` for votes."})
 	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem,
 		Lines:   []string{"broker ... is running, but fenced", "is fenced and has not answered"},
 		Meaning: "This is normal during a start. If it lasts, the disk hangs, or the controller is unreachable.",

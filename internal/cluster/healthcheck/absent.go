@@ -1,7 +1,6 @@
 package healthcheck
 
 import (
-	"errors"
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
@@ -11,11 +10,10 @@ import (
 // not shrink without a controller, and it keeps a broker with a full disk as long as nothing is produced.
 type Absent []kafka.BrokerID
 
-// AbsentOf returns the brokers that cannot store records, because they are fenced, do not reply, or report that
-// they cannot write.
+// AbsentOf returns the brokers that cannot store records, because they are out or report that they cannot write.
 func AbsentOf(brokers []Broker) (absent Absent) {
 	for _, b := range brokers {
-		if b.isUnavailable() || AvailabilityOf(b.Checks) == Unwritable {
+		if b.State().IsOut() || AvailabilityOf(b.Checks) == Unwritable {
 			absent = append(absent, b.ID)
 		}
 	}
@@ -31,9 +29,7 @@ func InSync[ID ~int32](isr []ID, absent Absent) []ID {
 }
 
 // isAbsent reports whether the replica is known to be unable to store records now.
-func (r Replica) isAbsent() bool {
-	return r.Down || errors.Is(r.Silent, ErrNoAnswer) || r.Fault != "" || r.DiskFull
-}
+func (r Replica) isAbsent() bool { return r.BrokerState.IsOut() || r.Fault != "" || r.DiskFull }
 
 // leaderState returns the state of the leader's replica, which is zero if p.States lacks it.
 func (p *Partition) leaderState() Replica {

@@ -40,7 +40,8 @@ func TestHealth_CountsOnlyReplicasThatStore(t *testing.T) {
 
 func TestWrites_WithFollowersThatOnlyTheMetadataHasInSync(t *testing.T) {
 	p := wellOf(3, 3).Partitions[0]
-	p.States = []healthcheck.Replica{{Broker: 2, InSync: true, Down: true}, {Broker: 3, InSync: true, Silent: healthcheck.ErrNoAnswer}}
+	p.States = []healthcheck.Replica{{Broker: 2, InSync: true, BrokerState: healthcheck.Down},
+		{Broker: 3, InSync: true, BrokerState: healthcheck.Unresponsive}}
 	if got := p.Writes(); !strings.Contains(got, "not acknowledged") || !strings.Contains(got, "broker 2 is down") {
 		t.Errorf("%q", got)
 	}

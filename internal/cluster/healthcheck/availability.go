@@ -71,7 +71,7 @@ func (b Broker) WhyUnreliable() string {
 		}
 	}
 	if b.Silent != nil {
-		return b.Silent.Error()
+		return b.describe("it").Text
 	}
 	return ""
 }

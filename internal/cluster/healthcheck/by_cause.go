@@ -44,13 +44,6 @@ func (h *Health) addOfCheck(b Broker, c finding.Finding) {
 	}
 }
 
-// noteOutage takes the first of the messages about a broker's reachability as the cause of its outage.
-func (h *Health) noteOutage(b Broker, reasons []finding.Finding) {
-	if b.isUnavailable() && len(reasons) > 0 && reasons[0].Severity != finding.Warning {
-		put(&h.causes.outages, b.ID, reasons[0].Text)
-	}
-}
-
 // blame records which outages explain a problem of some partitions of one topic. Outages explain a partition's
 // problem only if every replica that is missing from its ISR is on a broker with an outage.
 func (h *Health) blame(problem string, partitions []Partition, affected []kafka.PartitionIndex) {

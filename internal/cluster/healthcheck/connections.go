@@ -58,18 +58,3 @@ func Connections(u ConnectionUse) (c finding.Finding) {
 	c.Text += advice
 	return c
 }
-
-// relayed adds the problem of a running broker that was reached only through another broker.
-func (h *Health) relayed(b Broker) {
-	switch {
-	case b.Has(finding.ConnectionLimit), b.Has(finding.NotServing): // The broker's own check explains why it refuses clients.
-	case b.Listens:
-		h.add(finding.ClientRefused,
-			"broker %d (%s) answers the other brokers, but not this client. Test TLS and the login with `holdfast doctor connect`. "+
-				"Also check max.connections.per.ip, the quota connection_creation_rate, and any proxy", b.ID, b.Address)
-	default:
-		h.add(finding.AddressUnreachable,
-			"broker %d tells clients to connect to %s, but nothing answers there. The broker is running: check its "+
-				"advertised.listeners and the firewall", b.ID, b.Address)
-	}
-}

@@ -16,6 +16,7 @@
 // # File map
 //
 //	types.go            the input of a health check
+//	state.go            which state a broker is in, from what was observed of it
 //	availability.go     how a broker's findings affect whether it can be relied on
 //	absent.go           brokers that are in an ISR but currently store nothing
 //	health.go           whether a cluster is healthy

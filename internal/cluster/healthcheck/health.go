@@ -1,14 +1,12 @@
 package healthcheck
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/brokerfacts"
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -24,12 +22,8 @@ type Health struct {
 	// Unknown counts the partitions whose leader could not be asked, although it may be running.
 	Unknown int
 
-	// unreachableIDs lists the unfenced brokers at whose address nothing is listening. Without an active
-	// controller, the metadata continues to show such brokers as live.
-	unreachableIDs []kafka.BrokerID
-	// unaskedIDs lists the unfenced brokers that could not be asked because of their host name or advertised address.
-	unaskedIDs []kafka.BrokerID
-	// absent lists all brokers that cannot store records, including the unreachable brokers.
+	members map[kafka.BrokerID]Broker
+	// absent lists all brokers that cannot store records.
 	absent Absent
 	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
 	// are skipped.
@@ -98,7 +92,7 @@ func (h *Health) checkStoppable(c *Cluster) {
 
 // Health checks the brokers, the links between them, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
-	h.absent = AbsentOf(slices.DeleteFunc(slices.Clone(c.Brokers), Broker.isUnresolved))
+	h.absent = AbsentOf(c.Brokers)
 	h.collectImpaired(c.Brokers)
 	h.racks(c.Brokers)
 	for _, b := range c.Brokers {
@@ -119,57 +113,25 @@ func (c *Cluster) Health() (h Health) {
 }
 
 func (h *Health) broker(b Broker, all *Cluster) {
-	gone := !b.Fenced && b.Silent != nil && !b.Listens && !b.Unlisted
-	switch {
-	case gone && (b.LookupError != "" || b.UnadvertisedAddress != ""):
-		h.unaskedIDs = append(h.unaskedIDs, b.ID)
-	case gone:
-		h.unreachableIDs = append(h.unreachableIDs, b.ID)
-	}
-	var stale reach.Link
-	if b.isUnavailable() { // For an available broker, the line about the broken link has the evidence.
-		stale = all.staleLinkTo(b.ID)
-	}
-	before := len(h.Findings)
-	switch {
-	case b.Has(finding.DiskHangs): // The broker's own check explains why it is fenced.
-	// This founding member has never registered, and the controller reports that it waits for it.
-	case b.Fenced && b.Address == "":
-	case stale.HasStaleDNS():
-		h.add(finding.StaleDNS, "%s has recently connected to broker %d, which cannot connect to it: %s",
+	put(&h.members, b.ID, b)
+	var line finding.Finding
+	switch state, stale := b.State(), all.staleLinkTo(b.ID); {
+	case state == Serving, b.Has(finding.DiskHangs): // A hung disk has a check of its own, which explains the fencing.
+	case b.Fenced && b.Address == "": // This founding member has never registered, and the controller reports that it waits for it.
+	case stale.HasStaleDNS() && b.isUnavailable(): // For an available broker, the line about the broken link has the evidence.
+		line = finding.StaleDNS.Newf("%s has recently connected to broker %d, which cannot connect to it: %s",
 			b.name(), stale.From, stale.Advice())
-	case b.Fenced && b.Unlisted:
-		kind := finding.BrokerDown
-		if b.OnlyController {
-			kind = finding.ControllerDown
-		}
-		h.add(kind, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
-	case b.Fenced && b.Listens:
-		h.fencedButListening(b)
-	case !b.Fenced && b.LookupError != "":
-		h.add(finding.NameUnresolved,
-			"broker %d tells clients to connect to %s, but the DNS lookup of that name fails here (%s). Connected clients may "+
-				"still work. Check the DNS; if the name has never resolved for clients, correct advertised.listeners",
-			b.ID, b.Address, b.LookupError)
-	case b.Fenced, gone && b.UnadvertisedAddress == "":
-		h.add(finding.BrokerDown, "broker %d (%s) is down: nothing answers there", b.ID, b.Address)
-	case gone:
-		h.add(finding.AddressUnreachable,
-			"broker %d tells clients to connect to %s, but nothing answers there. If it is the broker at %s, set its "+
-				"advertised.listeners to an address that clients can reach; if not, it is down", b.ID, b.Address, b.UnadvertisedAddress)
-	case b.Relayed:
-		h.relayed(b)
-	case b.Impostor != "":
-		h.add(finding.AddressTaken,
-			"broker %d tells clients to connect to %s, but %s answers there, so they cannot reach the partitions that it "+
-				"leads. Correct its advertised.listeners, or the port mapping", b.ID, b.Address, b.Impostor)
-	case errors.Is(b.Silent, ErrNoAnswer) && !b.Unlisted:
-		h.add(finding.BrokerUnresponsive, "broker %d (%s) accepts connections but does not answer: it is paused or overloaded", b.ID,
-			b.Address)
-	case b.Silent != nil:
-		h.add(finding.NotChecked, "%s has not reported its state: %s", b.name(), b.Silent)
+	// The broker's own check explains why it refuses clients.
+	case (state == RefusesClient || state == Unreachable) && (b.Has(finding.ConnectionLimit) || b.Has(finding.NotServing)):
+	case state == Down && b.OnlyController:
+		line = finding.ControllerDown.New(b.describe(b.name()).Text)
+	default:
+		line = b.describe(b.name())
 	}
-	h.noteOutage(b, h.Findings[before:])
+	h.Findings = append(h.Findings, finding.Found(line)...)
+	if b.State().IsOut() && line.Severity.IsUnhealthy() {
+		put(&h.causes.outages, b.ID, line.Text)
+	}
 	if b.LacksListener {
 		h.add(finding.ListenerMissing,
 			"broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
@@ -177,24 +139,6 @@ func (h *Health) broker(b Broker, all *Cluster) {
 	}
 	for _, c := range b.Checks {
 		h.check(b, c)
-	}
-}
-
-// fencedButListening adds the finding about a fenced broker whose address accepts connections.
-func (h *Health) fencedButListening(b Broker) {
-	switch {
-	case b.IsRunning:
-		h.add(finding.BrokerFenced,
-			"broker %d (%s) is running, but fenced: it has not caught up yet, or the controller does not hear from it. "+
-				"Read its log before you replace its disk", b.ID, b.Address)
-	case b.PassedLastProbe:
-		h.add(finding.BrokerFenced,
-			"broker %d (%s) is fenced and has not answered, but passed another broker's last probe: it may be starting, or "+
-				"have just stopped. Read its log before you replace its disk", b.ID, b.Address)
-	default:
-		h.add(finding.BrokerUnresponsive,
-			"broker %d (%s) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a "+
-				"load balancer", b.ID, b.Address)
 	}
 }
 
@@ -286,28 +230,21 @@ func (h *Health) controllers(c *Cluster) {
 	}
 }
 
-// isUnavailable reports whether the broker is known not to take part in the cluster: it is fenced, does not reply,
-// or nothing listens at its address.
-func (b Broker) isUnavailable() bool {
-	return b.Fenced || !b.Unlisted && (errors.Is(b.Silent, ErrNoAnswer) || b.Silent != nil && !b.Listens)
-}
-
-// isUnresolved reports whether an unfenced broker's state is unknown because the lookup of its host name has failed.
-func (b Broker) isUnresolved() bool { return !b.Fenced && b.Silent != nil && b.LookupError != "" }
-
 // topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
 	var leaderless, unknown, unwritable, suspended, behind []kafka.PartitionIndex
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
-		if slices.Contains(h.unaskedIDs, p.Leader) {
+		leader := h.members[p.Leader]
+		state := leader.State()
+		if leader.isUnavailable() && !state.IsOut() {
 			unknown = append(unknown, p.Partition)
 			continue
 		}
 		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
-		case p.Leader == kafka.NoBroker, slices.Contains(h.unreachableIDs, p.Leader):
+		case p.Leader == kafka.NoBroker, state == Down && !leader.Fenced: // Without a controller, a dead leader is not fenced.
 			leaderless = append(leaderless, p.Partition)
 		// The leader cannot store records. The message about its broker explains why.
 		case (slices.Contains(h.absent, p.Leader) || p.leaderState().isAbsent()) && len(p.ISR) >= p.MinISR:

@@ -85,8 +85,7 @@ func TestHealth_Brokers(t *testing.T) {
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"},
 			[]line{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []line{{problem,
-			"broker 4 (b:4) is fenced, and its address accepts connections but does not answer: it is paused, or down behind a " +
-				"load balancer"}}},
+			"broker 4 (b:4) accepts connections but does not answer: it is paused, overloaded, or down behind a load balancer"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true, IsRunning: true}, []line{{problem,
 			"broker 4 (b:4) is running, but fenced: it has not caught up yet, or the controller does not hear from it. " +
 				"Read its log before you replace its disk"}}},
@@ -97,7 +96,7 @@ func TestHealth_Brokers(t *testing.T) {
 				"broker 4 tells clients to connect to b:4, but nothing answers there. If it is the broker at c:4, set its " +
 					"advertised.listeners to an address that clients can reach; if not, it is down"}}},
 		{healthcheck.Broker{ID: 4, Address: "b:4", Silent: healthcheck.ErrNoAnswer, Listens: true}, []line{{problem,
-			"broker 4 (b:4) accepts connections but does not answer: it is paused or overloaded"}}},
+			"broker 4 (b:4) accepts connections but does not answer: it is paused, overloaded, or down behind a load balancer"}}},
 		{check(finding.DiskHangs.New("full")), []line{{finding.NotReady, "broker 4, disk: full"}}},
 		{check(finding.LogsClosed.New("rot").As(finding.Warning)), []line{{warning, "broker 4, logs: rot"}}},
 		{check(finding.CorruptData.New("corrupt")), []line{{problem,

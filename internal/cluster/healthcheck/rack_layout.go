@@ -1,6 +1,7 @@
 package healthcheck
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/rackspread"
 	"holdfast/internal/cluster/reassignment"
+	"holdfast/internal/cluster/risk"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -39,11 +41,7 @@ func ReplicasInOneRack(image *meta.Image) (c finding.Finding) {
 	if open.Count() < enoughRacks {
 		return c
 	}
-	rackOf := map[kafka.BrokerID]string{}
-	for _, b := range image.Hosts() {
-		rackOf[b.ID] = b.Rack
-	}
-	var topics, racks []string
+	var topics []string
 	partitions, critical := 0, map[string]bool{}
 	for _, t := range image.Served().Topics() {
 		if reassignment.IsExcluded(t) {
@@ -51,14 +49,10 @@ func ReplicasInOneRack(image *meta.Image) (c finding.Finding) {
 		}
 		before := partitions
 		for _, p := range t.Partitions {
-			racks = racks[:0]
-			for _, id := range p.Replicas {
-				if !slices.Contains(p.Adding, id) { // A new replica helps only when it has the records.
-					racks = append(racks, rackOf[id])
-				}
-			}
-			rack, most := rackspread.Fullest(racks)
-			if spare := len(racks) - p.MinISR; most > spare && open.LeastInFullest(len(racks)) <= spare {
+			// A new replica helps only when it has the records.
+			replicas := filterIDs(p.Replicas, func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) })
+			stop := risk.ToStop(replicas, p.MinISR)
+			if rack, _ := criticalRack(image, stop); rack != "" && open.LeastInFullest(len(replicas)) < stop.Count {
 				partitions++
 				critical[rack] = true
 			}
@@ -75,29 +69,42 @@ func ReplicasInOneRack(image *meta.Image) (c finding.Finding) {
 		shell.Holdfast("cluster balance"))
 }
 
-// VotersInOneRack warns if one rack has most of the voters that an operator has `named`, and none would have most of the
-// voters that the cluster would choose by itself, `automatic`.
-func VotersInOneRack(image *meta.Image, named, automatic []kafka.BrokerID) (c finding.Finding) {
-	rack, most := fullestRack(image, named)
-	_, better := fullestRack(image, automatic)
+// VotersInOneRack warns if the failure of one of three or more racks would end the majority of the voters, and a better
+// choice exists. The voters are those that an operator has `named`, or else the cluster's own choice, `automatic`.
+func VotersInOneRack(image *meta.Image, named, automatic []kafka.BrokerID, addressOf func(*meta.Broker) string) (c finding.Finding) {
+	voters := named
+	if len(named) == 0 {
+		voters = automatic
+	}
+	rack, votes := criticalRack(image, risk.ToStop(voters, risk.Majority(len(voters))))
 	racks := map[string]bool{}
 	for _, b := range image.Brokers() { // The rack of a dedicated controller counts too.
 		racks[b.Rack] = true
 	}
 	delete(racks, "")
-	if 2*most <= len(named) || 2*better > len(automatic) || len(racks) < enoughRacks {
+	if rack == "" || len(racks) < enoughRacks {
 		return c
 	}
-	return finding.RackStopsWrites.Newf("the failure of rack %s would stop all writes, because controller.voters gives it %d of the %d "+
-		"votes. `%s` spreads them", rack, most, len(named), shell.Holdfast("cluster controllers").With("--set", "auto"))
+	command := shell.Holdfast("cluster controllers").With("--set", "auto").String()
+	if also, _ := criticalRack(image, risk.ToStop(automatic, risk.Majority(len(automatic)))); also != "" {
+		command = risk.VotersCommand(risk.MembersOf(image, voters, addressOf), voters)
+	}
+	return finding.RackStopsWrites.If(command != "", fmt.Sprintf("the failure of rack %s would stop all writes, because it has %d of the "+
+		"%d votes. `%s` spreads them", rack, votes, len(voters), command))
 }
 
-func fullestRack(image *meta.Image, ids []kafka.BrokerID) (rack string, most int) {
+// criticalRack returns the rack whose failure amounts to the failure `f`, and how many of f's members it has. It returns ""
+// if there is no such rack.
+func criticalRack(image *meta.Image, f risk.Failure) (rack string, members int) {
 	var racks []string
-	for _, id := range ids {
+	for _, id := range f.Of {
 		if b := image.Broker(id); b != nil {
 			racks = append(racks, b.Rack)
 		}
 	}
-	return rackspread.Fullest(racks)
+	rack, members = rackspread.Fullest(racks)
+	if members < f.Count {
+		return "", 0
+	}
+	return rack, members
 }

@@ -1,6 +1,7 @@
 package healthcheck_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -68,13 +69,23 @@ func TestMissingRacks(t *testing.T) {
 }
 
 func TestVotersInOneRack(t *testing.T) {
-	for _, x := range []struct {
-		racks, named, automatic string
-		warns                   bool
-	}{{"aabc", "123", "134", true}, {"aabc", "234", "234", false}, {"aabb", "123", "123", false}, {"aabc", "1", "134", true}} {
-		got := healthcheck.VotersInOneRack(imageOfRacks(t, x.racks), digits(x.named), digits(x.automatic)).Text
-		if (got != "") != x.warns {
-			t.Errorf("%+v: the warning is %q", x, got)
+	for name, x := range map[string]struct{ racks, named, automatic, command string }{
+		"named in one rack":                   {"aabc", "123", "134", "--set auto"},
+		"named in three racks":                {"aabc", "234", "234", ""},
+		"only two racks":                      {"aabb", "123", "123", ""},
+		"a single named voter":                {"aabc", "1", "134", "--set auto"},
+		"chosen well":                         {"aabc", "", "134", ""},
+		"dedicated controllers share a rack":  {"abcaab", "", "456", "--set 3,4,6"},
+		"the same controllers, named":         {"abcaab", "456", "456", "--set 3,4,6"},
+		"the doctor's command was run":        {"abcaab", "346", "456", ""},
+		"the only other rack is down":         {"abCaab", "", "456", ""},
+		"three of five controllers in a rack": {"abcaaabb", "", "45678", "--set 3,4,5,7,8"},
+	} {
+		addressOf := func(b *meta.Broker) string { return fmt.Sprintf("host%d:9092", b.ID) }
+		got := healthcheck.VotersInOneRack(imageOfRacks(t, x.racks), digits(x.named), digits(x.automatic), addressOf).Text
+		want := "`holdfast cluster controllers " + x.command + "`"
+		if x.command == "" && got != "" || x.command != "" && (!strings.Contains(got, want) || !strings.Contains(got, "rack a ")) {
+			t.Errorf("%s: the warning is %q, want the advice %q", name, got, x.command)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func (h *Health) racks(brokers []Broker) {
 			continue
 		}
 		size[b.Rack]++
-		if b.isUnavailable() {
+		if b.State().IsOut() {
 			down[b.Rack] = union(down[b.Rack], []kafka.BrokerID{b.ID})
 		}
 	}

@@ -33,28 +33,6 @@ type Obstacle struct {
 	Permanent bool
 }
 
-// stopImpact is the effect of stopping members on something that needs a minimum number of them: an ISR, or the
-// voters of the metadata quorum.
-type stopImpact int
-
-const (
-	impactNone      stopImpact = iota
-	impactTemporary            // Too few members remain until others have caught up.
-	impactPermanent
-)
-
-// stopImpactOf compares the members that remain after a stop with the required number `need`. `now` lists those
-// that count at present, and `later` those that will count once all have caught up that can.
-func stopImpactOf(now, later []kafka.BrokerID, need int) stopImpact {
-	switch {
-	case len(now) >= need:
-		return impactNone
-	case len(later) >= need:
-		return impactTemporary
-	}
-	return impactPermanent
-}
-
 // Worst returns the severity of the weightiest obstacle. If the result is Warning, the members may be stopped.
 func (s *StopResult) Worst() finding.Severity {
 	worst := Obstacle{Severity: finding.Warning}
@@ -79,7 +57,7 @@ type stopChecker struct {
 	StopResult
 	ids     []kafka.BrokerID
 	members map[kafka.BrokerID]Broker
-	// available lists the running members whose checks give no reason not to rely on them.
+	// available lists the members that are not out, and whose checks give no reason not to rely on them.
 	available []kafka.BrokerID
 	links     stopLinks
 	// found holds the findings about partitions, grouped by kind in order of first appearance.
@@ -107,7 +85,7 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) StopResult {
 	j := stopChecker{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
 	for _, b := range c.Brokers {
 		j.members[b.ID] = b
-		if !b.isUnavailable() && AvailabilityOf(b.Checks) == Available {
+		if !b.State().IsOut() && AvailabilityOf(b.Checks) == Available {
 			j.available = append(j.available, b.ID)
 		}
 	}
@@ -142,12 +120,6 @@ func (j *stopChecker) isReplaced(id kafka.BrokerID) bool {
 	return j.members[id].Fenced && j.members[id].Has(finding.DiskHangs)
 }
 
-// runs reports whether `id` is a known member that currently takes part in the cluster.
-func (j *stopChecker) runs(id kafka.BrokerID) bool {
-	b, known := j.members[id]
-	return known && !b.isUnavailable()
-}
-
 // stays reports whether a member keeps running during the stop and can be relied on. A member that has not reported
 // its state is a separate obstacle.
 func (j *stopChecker) stays(id kafka.BrokerID) bool {
@@ -165,8 +137,8 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 	}
 	for _, b := range c.Brokers {
 		// The metadata may still show this unresponsive broker as live and in sync.
-		if !j.stops(b.ID) && !b.Fenced && b.Silent != nil {
-			j.add(unanswered, "%s has not reported its state: %s", b.name(), b.Silent)
+		if !j.stops(b.ID) && !b.Fenced && !b.Counts() {
+			j.add(unanswered, "%s", b.describe(b.name()).Text)
 		}
 	}
 	for _, id := range j.ids {
@@ -198,11 +170,11 @@ func (j *stopChecker) voters(c *Cluster) {
 	all := len(c.Controllers)
 	need := risk.Majority(all)
 	k := obstacleKind{severity: finding.Problem, advice: "stop fewer of them at once", permanent: len(missing) == 0}
-	switch impact := stopImpactOf(up, union(up, missing), need); {
-	case impact == impactNone:
+	switch {
+	case risk.Suffices(up, need):
 		j.connectedVoters(up, need)
 		return
-	case impact == impactTemporary:
+	case risk.Suffices(union(up, missing), need):
 		k.advice = j.recoveryAdvice(missing)
 	case all-1 < need || len(j.ids) == 1:
 		k.advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
@@ -213,8 +185,9 @@ func (j *stopChecker) voters(c *Cluster) {
 // updateHeadroom lowers Headroom if needed, for an ISR or quorum that requires `need` of the members `left`. `what`
 // describes the outage that would occur with fewer.
 func (j *stopChecker) updateHeadroom(left []kafka.BrokerID, need int, what func() string) {
-	if headroom := len(left) - need; j.Tightest == "" || headroom < j.Headroom {
-		j.Headroom, j.Tightest = headroom, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: headroom + 1, Of: union(left, nil)})
+	if f := risk.ToStop(left, need); j.Tightest == "" || f.Count-1 < j.Headroom {
+		f.Of = union(f.Of, nil)
+		j.Headroom, j.Tightest = f.Count-1, fmt.Sprintf("%s if %s", what(), f)
 	}
 }
 
@@ -227,8 +200,10 @@ func (j *stopChecker) recoveryAdvice(ids []kafka.BrokerID) string {
 			return j.links.repairAdvice(j.links.broken, append(others, id))
 		}
 	}
-	if down := filterIDs(ids, func(id kafka.BrokerID) bool { return !j.runs(id) && !j.isReplaced(id) }); len(down) > 0 {
-		return fmt.Sprintf("start broker %s, and let it catch up (--wait)", joined(down, " and "))
+	if out := filterIDs(ids, func(id kafka.BrokerID) bool { return j.members[id].State().IsOut() && !j.isReplaced(id) }); len(out) > 0 {
+		state := j.members[out[0]].State()
+		alike := filterIDs(out, func(id kafka.BrokerID) bool { return j.members[id].State() == state })
+		return fmt.Sprintf(state.Outage().Advice, "broker "+joined(alike, " and ")) + ", and let it catch up (--wait)"
 	}
 	if unwell := filterIDs(ids, func(id kafka.BrokerID) bool { return !j.stays(id) }); len(unwell) > 0 {
 		return fmt.Sprintf("`holdfast cluster health` says what is wrong with broker %s", joined(unwell, " and "))
@@ -256,7 +231,7 @@ func (j *stopChecker) partition(p Partition) {
 		j.addFinding(p, unanswered, "min.insync.replicas could not be asked")
 	case j.stops(p.Leader) && j.isStranded(p):
 		j.strandedLeader(p)
-	case isLed && stopImpactOf(left, others, p.MinISR) == impactNone:
+	case isLed && risk.Suffices(left, p.MinISR):
 		j.connectedReplicas(p, left, concerned)
 	case !concerned:
 		j.addFinding(p, obstacleKind{severity: finding.Warning, advice: "`holdfast cluster health` says why"},
@@ -276,7 +251,7 @@ func describeOutage(p Partition, left []kafka.BrokerID) string {
 		return "it would be offline: its only copy is there"
 	case len(left) == 0:
 		return "it would be offline: no copy that is in sync would be left"
-	case len(left) >= p.MinISR:
+	case risk.Suffices(left, p.MinISR):
 		return "its leader has no contact with the controller, so it is not known which replicas are in sync"
 	}
 	return fmt.Sprintf("writes would be refused: %d of %d replicas would be in sync, min.insync.replicas is %d", len(left),
@@ -303,15 +278,15 @@ func (j *stopChecker) checkRemainingReplicas(p Partition, left []kafka.BrokerID)
 func (j *stopChecker) adviceFor(p Partition, left, others []kafka.BrokerID) string {
 	missing := filterIDs(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) })
 	diverged := filterIDs(missing, func(id kafka.BrokerID) bool { return j.members[id].mayHaveDiverged(p.TopicPartition) })
-	switch impact := stopImpactOf(left, others, p.MinISR); {
-	case p.Leader == kafka.NoBroker || impact == impactNone:
+	switch isTemporary := risk.Suffices(others, p.MinISR); {
+	case p.Leader == kafka.NoBroker || risk.Suffices(left, p.MinISR):
 		return "`holdfast cluster health` says what to do"
-	case impact == impactTemporary && len(others)-len(diverged) < p.MinISR:
+	case isTemporary && len(others)-len(diverged) < p.MinISR:
 		why, advice := risk.ExplainDiverged(diverged)
 		return why + ": " + advice
-	case impact == impactTemporary && len(j.links.broken.Among(p.Replicas)) > 0:
+	case isTemporary && len(j.links.broken.Among(p.Replicas)) > 0:
 		return j.links.repairAdvice(j.links.broken, p.Replicas)
-	case impact == impactTemporary:
+	case isTemporary:
 		return j.recoveryAdvice(filterIDs(missing, func(id kafka.BrokerID) bool { return !slices.Contains(diverged, id) }))
 	case len(p.Replicas) > p.MinISR:
 		return "stop fewer of them at once"

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/cluster/risk"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -53,10 +54,10 @@ func (s *stopLinks) repairAdvice(links reach.Broken, members []kafka.BrokerID) s
 func (j *stopChecker) connectedVoters(up []kafka.BrokerID, need int) {
 	connected := j.links.unproven.Connected(up)
 	switch sure := j.links.broken.Connected(up); {
-	case len(connected) >= need:
+	case risk.Suffices(connected, need):
 		j.links.controllers = j.links.unproven.Best(up, filterIDs(j.available, j.stays))
 		j.updateHeadroom(connected, need, func() string { return "the controllers lose their majority" })
-	case len(sure) >= need:
+	case risk.Suffices(sure, need):
 		j.add(unanswered, "it is not known whether the controllers that would run reach each other: a probe of the link between %s "+
 			"has not passed", j.links.unproven.Among(up)[0])
 	default:
@@ -91,13 +92,13 @@ func (j *stopChecker) connectedISR(links reach.Broken, leader kafka.BrokerID, le
 func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
 	connected := j.connectedISR(j.links.unproven, p.Leader, left)
 	switch {
-	case len(connected) >= p.MinISR:
+	case risk.Suffices(connected, p.MinISR):
 		j.updateHeadroom(connected, p.MinISR,
 			func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
 		j.checkRemainingReplicas(p, connected)
-	case len(j.connectedISR(j.links.broken, p.Leader, left)) >= p.MinISR:
+	case risk.Suffices(j.connectedISR(j.links.broken, p.Leader, left), p.MinISR):
 		j.addFinding(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
-	case !concerned && len(j.links.broken.Connected(left)) < p.MinISR:
+	case !concerned && !risk.Suffices(j.links.broken.Connected(left), p.MinISR):
 		j.addFinding(p, obstacleKind{severity: finding.Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
 	default:
@@ -109,7 +110,7 @@ func (j *stopChecker) connectedReplicas(p Partition, left []kafka.BrokerID, conc
 // isStranded reports whether the partition's leader reaches too few replicas, while enough of the remaining
 // replicas reach each other and one of them can be elected. Stopping the leader then restores writes.
 func (j *stopChecker) isStranded(p Partition) bool {
-	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
+	if risk.Suffices(j.links.broken.Reached(p.Leader, p.Replicas), p.MinISR) {
 		return false
 	}
 	healthy := filterIDs(p.Replicas, func(id kafka.BrokerID) bool {
@@ -117,7 +118,7 @@ func (j *stopChecker) isStranded(p Partition) bool {
 	})
 	others := j.connectedISR(j.links.unproven, p.Leader, healthy)
 	isElectable := func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Electable, id) }
-	return len(others) >= p.MinISR && slices.ContainsFunc(others, isElectable)
+	return risk.Suffices(others, p.MinISR) && slices.ContainsFunc(others, isElectable)
 }
 
 // strandedLeader checks the stop of a leader that reaches too few replicas. The stop is a problem only if the

@@ -71,7 +71,7 @@ func (s StoppingBroker) Wait(image *meta.Image) (w StopWait) {
 		if slices.ContainsFunc(later, image.IsDemoted) {
 			need = max(need, min(2, len(later)))
 		}
-		if stopImpactOf(filterIDs(p.ISR, stays), later, need) != impactTemporary {
+		if risk.Suffices(filterIDs(p.ISR, stays), need) || !risk.Suffices(later, need) {
 			continue
 		}
 		if w.Partitions++; w.Partitions == 1 {
@@ -92,7 +92,7 @@ func (s StoppingBroker) neededLinks(image *meta.Image, stays func(kafka.BrokerID
 	}
 	judge := func(members []kafka.BrokerID, need int) {
 		left := filterIDs(members, stays)
-		if !slices.Contains(members, s.Self) || len(left) < need || len(s.Broken.Connected(left)) >= need {
+		if !slices.Contains(members, s.Self) || !risk.Suffices(left, need) || risk.Suffices(s.Broken.Connected(left), need) {
 			return
 		}
 		// Wait only if this broker and the members that it reaches are enough for the majority or min ISR. If they

@@ -25,7 +25,7 @@ type Cluster struct {
 	Foreign bool
 }
 
-// Broker describes a broker as seen from outside, together with the status that it reports.
+// Broker describes a broker as seen from outside, together with the status that it reports. StateOf interprets it.
 type Broker struct {
 	ID      kafka.BrokerID
 	Address string // Address is empty if the broker has never registered.
@@ -122,11 +122,11 @@ type Replica struct {
 	Broker kafka.BrokerID
 	InSync bool
 	Lacks  int64  // Lacks is the replica's lag behind the leader in records. It is 0 if there is none or it is unknown.
-	Down   bool   // Down is true if the replica's broker is not running.
 	Silent error  // Silent explains why the broker did not report the replica's state.
 	Fault  string // Fault explains why the broker does not serve the replica.
 	// DiskFull is true if the broker has less free space than its reserve.
-	DiskFull bool
+	DiskFull    bool
+	BrokerState State
 }
 
 // partitionsShown is the maximum number of partitions that one message lists.

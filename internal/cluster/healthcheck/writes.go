@@ -11,7 +11,7 @@ import (
 
 // Stopped explains why the partition acknowledges no writes. It returns "" if it does, or if p.States is empty.
 func (p *Partition) Stopped() string {
-	leader, down := p.leaderState(), func(r Replica) bool { return r.Down }
+	leader, down := p.leaderState(), func(r Replica) bool { return r.BrokerState.IsOut() }
 	switch {
 	case len(p.States) == 0:
 		return ""
@@ -30,7 +30,7 @@ func (p *Partition) Stopped() string {
 	case len(p.ISR) < p.MinISR:
 		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
 			p.describeCauses(func(r Replica) bool { return !r.InSync }))
-	case leader.Down:
+	case leader.BrokerState == Down:
 		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.describeCauses(down)
 	case p.Suspended:
 		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
@@ -107,8 +107,8 @@ func (r Replica) condition() string {
 	switch {
 	case r.Fault != "":
 		text += " does not serve it: " + r.Fault
-	case r.Down:
-		text += " is down"
+	case r.BrokerState != Serving && r.BrokerState != Unknown:
+		text += " is " + r.BrokerState.String()
 	case r.DiskFull:
 		text += " has a full disk"
 	case r.Lacks > 0:

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,33 +51,22 @@ func (m members) connectionFindings() []finding.Finding {
 		Commands: []string{"holdfast cluster connections"}})}
 }
 
+// Outage is the word for a way of being down, and a format for the advice that takes the brokers' names.
+type Outage struct{ Word, Advice string }
+
+// Stopped is the Outage of a broker whose process does not run.
+var Stopped = Outage{"down", "start %s"}
+
 // whyDown returns a description of the members that are down or have a disk fault, and advice on how to bring
 // them back.
 func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	var whys, steps []string
-	var stopped, fenced, unresponsive []kafka.BrokerID
-	for _, id := range down {
-		switch {
-		case m.hasDiskFault(id):
-		case m[id].IsFencedButRunning:
-			fenced = append(fenced, id)
-		case m[id].IsUnresponsive:
-			unresponsive = append(unresponsive, id)
-		default:
-			stopped = append(stopped, id)
-		}
-	}
-	if len(stopped) > 0 {
-		whys = append(whys, brokersAre(stopped, "down"))
-		steps = append(steps, "start "+brokers(stopped, "and"))
-	}
-	if len(fenced) > 0 {
-		whys = append(whys, brokersAre(fenced, "running, but fenced"))
-		steps = append(steps, "read the log of "+brokers(fenced, "and")+"; restart a broker that is frozen or stays fenced")
-	}
-	if len(unresponsive) > 0 {
-		whys = append(whys, brokersAre(unresponsive, "unresponsive"))
-		steps = append(steps, "restart "+brokers(unresponsive, "and")+" if that lasts")
+	for rest := slices.DeleteFunc(slices.Clone(down), m.hasDiskFault); len(rest) > 0; {
+		outage := cmp.Or(m[rest[0]].Outage, Stopped)
+		alike := slices.DeleteFunc(slices.Clone(rest), func(id kafka.BrokerID) bool { return cmp.Or(m[id].Outage, Stopped) != outage })
+		whys = append(whys, brokersAre(alike, outage.Word))
+		steps = append(steps, fmt.Sprintf(outage.Advice, brokers(alike, "and")))
+		rest = slices.DeleteFunc(rest, func(id kafka.BrokerID) bool { return slices.Contains(alike, id) })
 	}
 	for _, id := range down {
 		if fault, has := diskFaults[m[id].Impairment]; has {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/cluster/risk"
 )
 
@@ -53,9 +54,9 @@ func TestAssess_ReportsWhatHealthReports(t *testing.T) {
 
 func TestAssess_DoesNotAdviseStartingABrokerThatRuns(t *testing.T) {
 	found := risk.Assess(three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
-		c.Members[2].Down, c.Members[2].IsFencedButRunning = true, true
+		c.Members[2].Down, c.Members[2].Outage = true, healthcheck.Fenced.Outage()
 	})).Topics[0].Findings
-	if len(found) == 0 || found[0].Why != "broker 3 is running, but fenced" ||
+	if len(found) == 0 || found[0].Why != "broker 3 is fenced" ||
 		!strings.HasPrefix(found[0].Fix, "read the log of broker 3") {
 		t.Errorf("%+v", found)
 	}
@@ -63,7 +64,7 @@ func TestAssess_DoesNotAdviseStartingABrokerThatRuns(t *testing.T) {
 
 func TestAssess_DoesNotCallAnUnresponsiveBrokerRunning(t *testing.T) {
 	found := risk.Assess(three(func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) {
-		c.Members[2].Down, c.Members[2].IsUnresponsive = true, true
+		c.Members[2].Down, c.Members[2].Outage = true, healthcheck.Unresponsive.Outage()
 	})).Topics[0].Findings
 	if len(found) == 0 || found[0].Why != "broker 3 is unresponsive" || !strings.HasPrefix(found[0].Fix, "restart broker 3") {
 		t.Errorf("findings = %+v, want the advice to restart the unresponsive broker 3", found)

@@ -48,10 +48,8 @@ type Member struct {
 	NeverVotes     bool // NeverVotes is true if the member has process.roles=broker.
 	Down           bool
 	Impairment     Impairment
-	// IsFencedButRunning is true if the member counts as down although its process answers.
-	IsFencedButRunning bool
-	// IsUnresponsive is true if the member is fenced, and its address accepts connections but does not answer.
-	IsUnresponsive bool
+	// Outage says how the member is down, and is read only if Down is true. If it is zero, Stopped applies.
+	Outage Outage
 	// AtConnectionLimit is true if the member refuses new clients because it has reached max.connections.
 	AtConnectionLimit bool
 	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.

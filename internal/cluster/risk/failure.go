@@ -117,11 +117,23 @@ func losses(p Partition, a ackMode) []Failure {
 // tooFewInSync returns the smallest failure that would leave the partition below its min ISR.
 func (m members) tooFewInSync(p Partition) Failure {
 	live := slices.DeleteFunc(m.running(p.ISR), m.hasDiskFault)
-	if !slices.Contains(live, p.Leader) || len(live) < p.MinISR {
+	if !slices.Contains(live, p.Leader) {
 		return alreadyStopped()
 	}
-	return Failure{Count: len(live) - p.MinISR + 1, Of: live}
+	return ToStop(live, p.MinISR)
 }
+
+// ToStop returns the smallest failure that stops the writes which need `need` of the members `up`: the min ISR of the
+// replicas in sync, or a majority of the voters.
+func ToStop(up []kafka.BrokerID, need int) Failure {
+	if len(up) < need {
+		return alreadyStopped()
+	}
+	return Failure{Count: len(up) - need + 1, Of: up}
+}
+
+// Suffices reports whether the members `up` are enough for writes that need `need` of them.
+func Suffices(up []kafka.BrokerID, need int) bool { return ToStop(up, need).Count > 0 }
 
 // alreadyStopped returns the Failure that stands for writes being stopped already.
 func alreadyStopped() Failure { return Failure{Of: []kafka.BrokerID{}} }

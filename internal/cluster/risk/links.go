@@ -14,20 +14,20 @@ func (a *assessment) withBrokenLinks(f Failure, need int) Failure {
 	if len(a.broken.Among(f.Of)) == 0 {
 		return f
 	}
-	connected := len(a.broken.Connected(f.Of))
-	if connected < need {
-		return alreadyStopped()
+	connected := ToStop(a.broken.Connected(f.Of), need)
+	if connected.Count == 0 {
+		return connected
 	}
 	var needed []kafka.BrokerID
 	for i, id := range f.Of {
-		if len(a.broken.Connected(slices.Concat(f.Of[:i], f.Of[i+1:]))) < need {
+		if !Suffices(a.broken.Connected(slices.Concat(f.Of[:i], f.Of[i+1:])), need) {
 			needed = append(needed, id)
 		}
 	}
 	if len(needed) > 0 {
 		return Failure{Count: 1, Of: needed}
 	}
-	return Failure{Count: max(2, connected-need+1), Of: f.Of}
+	return Failure{Count: max(2, connected.Count), Of: f.Of}
 }
 
 // explainBrokenLink returns a description of a broken link among the members `ids`, and advice on what to do.

@@ -3,6 +3,7 @@ package risk
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/platform/shell"
@@ -24,7 +25,7 @@ func (a *assessment) assessVoters(noController bool) {
 	down := a.members.where(func(m Member) bool { return m.Votes && m.Down })
 	need := Majority(len(voters))
 	switch {
-	case noController, len(voters) > 0 && len(up) < need:
+	case noController, len(voters) > 0 && !Suffices(up, need):
 		a.majority = new(alreadyStopped())
 		a.voterFindings = []finding.Finding{finding.VotersDown.With(finding.Finding{Severity: finding.Stopped, Text: "writes are stopped",
 			Why: "there is no active controller",
@@ -34,7 +35,7 @@ func (a *assessment) assessVoters(noController bool) {
 		a.unknown = append(a.unknown, "which controllers vote is not known")
 		return
 	}
-	a.majority = &Failure{Count: len(up) - need + 1, Of: up}
+	a.majority = new(ToStop(up, need))
 	for _, id := range up {
 		if m := a.members[id]; m.Unreliable != "" && m.OnlyController {
 			a.unknown = append(a.unknown, fmt.Sprintf("controller %d cannot be counted on: %s", id, m.Unreliable))
@@ -68,12 +69,18 @@ func (a *assessment) assessVoters(noController bool) {
 	a.voterFindings = []finding.Finding{f}
 }
 
+// VotersCommand returns the doctor's command that spreads the votes of the `voters`, or "" if no better choice exists.
+func VotersCommand(c Cluster, voters []kafka.BrokerID) string {
+	_, commands := newAssessment(c).votersFix(sorted(voters))
+	return strings.Join(commands, " && ")
+}
+
 // votersFix returns the advice or the command that fixes having too few voters, or too many on one host or rack.
 func (a *assessment) votersFix(voters []kafka.BrokerID) (advice string, commands []string) {
 	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
 	count := max(enoughVoters, len(voters))
 	chosen := sorted(a.members.spread(wanted, count))
-	if len(chosen) == 0 || len(exposures(Failure{Count: count - count/2, Of: chosen}, finding.CanStop, a.domains)) > 0 {
+	if len(chosen) == 0 || len(exposures(ToStop(chosen, Majority(count)), finding.CanStop, a.domains)) > 0 {
 		return "start brokers or controllers until three hosts, in different racks, have one that may vote", nil
 	}
 	return "", []string{shell.Holdfast("cluster controllers").With("--set", commas(chosen)).String()}

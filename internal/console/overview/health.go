@@ -120,7 +120,7 @@ func summarise(at time.Time, h health.Health) healthSummary {
 			continue
 		}
 		v.Registered++
-		if !b.Fenced && b.Silent == nil {
+		if b.Counts() {
 			v.Answering++
 		}
 	}

@@ -126,13 +126,11 @@ func stageOf(id int32, statuses brokerResults[report.BrokerStatus]) string {
 
 // State returns the node's health as a status label.
 func (m member) State() statusLabel {
-	switch {
+	switch state := healthcheck.StateWithoutProbe(m.Fenced, m.Silent); {
 	case m.checkReason(finding.DiskHangs) != "":
 		return statusLabel{bad, "disk hangs", m.checkReason(finding.DiskHangs)}
-	case m.Fenced:
-		return statusLabel{bad, "down", "the controller has fenced this broker: it has stopped, is unreachable, or has not caught up"}
-	case m.Silent != nil:
-		return unresponsiveLabel(m.Silent)
+	case state != healthcheck.Serving:
+		return stateLabel(state, m.Silent)
 	case m.Status == nil:
 		return statusLabel{Word: "registered"}
 	case m.checkReason(finding.Demoted) != "" && m.Status.Fitness() != healthcheck.Unwritable:
@@ -158,12 +156,15 @@ func (m member) checkReason(kind *finding.Kind) string {
 	return ""
 }
 
-// unresponsiveLabel returns the status label for a broker that did not respond for the reason `why`.
-func unresponsiveLabel(why error) statusLabel {
-	if errors.Is(why, ops.ErrLate) {
+// stateLabel returns the status label for a broker that is not serving. `why` is the reason why it did not respond.
+func stateLabel(state healthcheck.State, why error) statusLabel {
+	switch {
+	case state == healthcheck.Down:
+		return statusLabel{bad, state.String(), "the cluster reports this broker as offline; the overview says whether it runs"}
+	case errors.Is(why, ops.ErrLate):
 		return statusLabel{busy, "slow", why.Error()}
 	}
-	return statusLabel{warning, "silent", why.Error()}
+	return statusLabel{warning, state.String(), why.Error()}
 }
 
 // Checks returns the node's own health checks and its broken peer links, worst first.

@@ -23,7 +23,7 @@ type brokerLiveness struct {
 func livenessOf(members []member) (p brokerLiveness) {
 	for _, m := range members {
 		switch {
-		case m.Fenced, errors.Is(m.Silent, healthcheck.ErrNoAnswer), m.Status != nil && m.Status.Fitness() == healthcheck.Unwritable:
+		case healthcheck.StateWithoutProbe(m.Fenced, m.Silent).IsOut(), m.Status != nil && m.Status.Fitness() == healthcheck.Unwritable:
 			p.absent = append(p.absent, kafka.BrokerID(m.ID))
 		case errors.Is(m.Silent, ops.ErrLate):
 			p.late = append(p.late, m.ID)

@@ -80,10 +80,8 @@ func (p *partition) awaited() []replica {
 // State returns the replica's state as a status label.
 func (x replica) State() statusLabel {
 	switch {
-	case x.Down:
-		return statusLabel{bad, "down", "the cluster reports this broker as offline"}
-	case x.Silent != nil:
-		return unresponsiveLabel(x.Silent)
+	case x.BrokerState != healthcheck.Serving:
+		return stateLabel(x.BrokerState, x.Silent)
 	case x.Fault != "":
 		return statusLabel{bad, "offline", x.Fault}
 	case x.DiskFull:

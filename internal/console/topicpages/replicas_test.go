@@ -99,7 +99,7 @@ func TestWrites(t *testing.T) {
 		}, bad, "broker 1 has a full disk"},
 		{"a full follower", func(s *scene) { s.fill(3) }, warning, "broker 3 cannot store"},
 		{"two full followers", func(s *scene) { s.fill(2); s.fill(3) }, bad, "not acknowledged"},
-		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer) }, bad, "broker 1: it does not answer"},
+		{"a silent leader", func(s *scene) { s.silence(1, healthcheck.ErrNoAnswer) }, bad, "broker 1 is unresponsive"},
 		{"a slow leader", func(s *scene) { s.silence(1, ops.ErrLate) }, warning, "broker 1 is the leader, but"},
 		{"a deposed leader", func(s *scene) { s.m.Leader, s.m.LeaderEpoch = 2, 5 }, warning,
 			"broker 2 is the leader, but it has not begun"},
@@ -191,11 +191,11 @@ func TestWeakWriters_AreAddedUp(t *testing.T) {
 }
 
 func TestALateAnswerIsNoSilence(t *testing.T) {
-	for want, err := range map[string]error{"slow": context.DeadlineExceeded, "silent": io.EOF} {
+	for want, err := range map[string]error{"slow": context.DeadlineExceeded, "unresponsive": io.EOF} {
 		why := failureReason(err)
 		x, m := replica{}, member{Silent: why}
-		x.Silent = why
-		if x.State().Word != want || m.State().Word != want || x.isAbsent() != (want == "silent") {
+		x.Silent, x.BrokerState = why, healthcheck.StateWithoutProbe(false, why)
+		if x.State().Word != want || m.State().Word != want || x.BrokerState.IsOut() != (want == "unresponsive") {
 			t.Errorf("after %v the replica is %v, and the broker %v", err, x.State(), m.State())
 		}
 	}

@@ -2,11 +2,9 @@ package topicpages
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
-	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -45,7 +43,7 @@ func (p *partition) pendingLabel() statusLabel {
 	for _, x := range p.awaited() {
 		switch {
 		case x.Counted > p.HighWatermark:
-		case x.isAbsent():
+		case x.BrokerState.IsOut():
 			silent = append(silent, x.Broker)
 		case x.Received <= p.HighWatermark:
 			copying = append(copying, x.Broker)
@@ -73,7 +71,7 @@ func (p *partition) idleLabel() statusLabel {
 	var ids, silent, unable []kafka.BrokerID
 	for _, x := range p.awaited() {
 		ids = append(ids, x.Broker)
-		if x.isAbsent() {
+		if x.BrokerState.IsOut() {
 			silent = append(silent, x.Broker)
 		}
 		if x.DiskFull || x.Fault != "" {
@@ -94,7 +92,3 @@ func (p *partition) idleLabel() statusLabel {
 	}
 	return statusLabel{good, "ready", "the next write is acknowledged once it is on disk at " + brokersText(ids)}
 }
-
-// isAbsent reports whether the replica's broker is down or unresponsive. It is false for a broker that merely
-// cannot send a report.
-func (x replica) isAbsent() bool { return x.Down || errors.Is(x.Silent, healthcheck.ErrNoAnswer) }

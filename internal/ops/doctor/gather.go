@@ -41,9 +41,7 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m ka
 func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
-			NeverVotes: b.NeverVotes, Down: b.Fenced || b.Silent != nil && !b.Listens && !b.Unlisted && b.LookupError == "",
-			Unreliable: b.WhyUnreliable(), IsFencedButRunning: b.IsRunning, IsUnresponsive: b.Fenced && b.Listens && !b.IsRunning}
-		x.Facts = b.Facts
+			NeverVotes: b.NeverVotes, Unreliable: b.WhyUnreliable(), Facts: b.Facts, Down: b.State().IsOut(), Outage: b.State().Outage()}
 		x.Temporary = b.Has(finding.TemporaryDirectory) || b.Has(finding.VolatileFileSystem)
 		x.AtConnectionLimit = b.Has(finding.ConnectionLimit)
 		switch {
@@ -74,7 +72,7 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 		switch {
 		case voter.Up && !voter.Stranded:
 		case x.OnlyController:
-			x.Down = true
+			x.Down, x.Outage = true, risk.Stopped
 		case x.Unreliable == "":
 			x.Unreliable = "the active controller does not hear from it"
 		}

@@ -18,6 +18,8 @@ import (
 type Reports struct {
 	// Silent has the reason for each broker that was asked and gave no report.
 	Silent map[int32]error
+	// Surveyed has the brokers whose addresses the caller has tested. It explains the missing reports.
+	Surveyed []healthcheck.Broker
 	// MayOmit is true if a report may omit a working replica. Otherwise an omitted replica has no open log.
 	MayOmit bool
 	// LacksListener lists the brokers that the metadata never names as leaders, because the client cannot reach them.
@@ -87,7 +89,7 @@ type Replica struct {
 	Joining, Demoted           bool
 }
 
-// Merge combines the metadata `listed` with the reports. `down` lists the brokers that are not running. `pageCache` is
+// Merge combines the metadata `listed` with the reports. `down` lists the brokers that the metadata shows as offline. `pageCache` is
 // the topic's durability setting, which is needed if no replica reports it.
 func (r Reports) Merge(listed healthcheck.Partition, down []int32, pageCache bool) Partition {
 	p, reports := Partition{Partition: listed, PageCache: pageCache}, r.replicas[listed.TopicPartition]
@@ -112,8 +114,7 @@ func (r Reports) Merge(listed healthcheck.Partition, down []int32, pageCache boo
 	}
 	p.States, p.GivenUp = nil, distinct(p.GivenUp)
 	for _, id := range p.Replicas {
-		x := r.replica(&p, id)
-		x.Down = slices.Contains(down, int32(id))
+		x := r.replica(&p, id, slices.Contains(down, int32(id)))
 		if x.Own != nil && slices.Equal(x.Own.ISR, p.ISR) {
 			p.Electable = x.Own.Electable
 		}
@@ -122,10 +123,14 @@ func (r Reports) Merge(listed healthcheck.Partition, down []int32, pageCache boo
 	return p
 }
 
-func (r Reports) replica(p *Partition, id kafka.BrokerID) Replica {
+func (r Reports) replica(p *Partition, id kafka.BrokerID, isOffline bool) Replica {
 	broker, hasReported := r.byBroker[int32(id)]
 	x := Replica{Durable: -1, Received: -1, Demoted: broker.Demoted, Replica: healthcheck.Replica{Broker: id,
 		InSync: slices.Contains(p.ISR, id), Silent: r.Silent[int32(id)], DiskFull: broker.DiskFull}}
+	x.BrokerState = healthcheck.StateWithoutProbe(isOffline, x.Silent)
+	if at := slices.IndexFunc(r.Surveyed, func(b healthcheck.Broker) bool { return b.ID == id }); at >= 0 && !hasReported {
+		x.BrokerState = r.Surveyed[at].State()
+	}
 	if hasReported && !r.MayOmit {
 		x.Fault = "its log is not open"
 	}

@@ -227,7 +227,7 @@ func TestZones_HealthWarnsUntilTheLayoutIsMended(t *testing.T) {
 		z.awaitWarning("racks", "")
 
 		z.SetVoters(z.client, "1,2,3")
-		z.awaitWarning("racks", "rack a would stop all writes, because controller.voters gives it 2 of the 3 votes")
+		z.awaitWarning("racks", "rack a would stop all writes, because it has 2 of the 3 votes")
 		z.SetVoters(z.client, "")
 		z.awaitWarning("racks", "")
 
