@@ -142,7 +142,9 @@ func (openHost) Dial(ctx context.Context, address string, _ admin.User, _ netip.
 // overviewOf returns the text of the console's first page, once that shows the health of the cluster at `address`.
 func overviewOf(t *testing.T, address string) (text string) {
 	t.Helper()
-	c := console.New(console.Options{Host: openHost{address: address}, Config: config.Default(), Env: env.NewReal(),
+	settings := config.Default()
+	settings.AdminConsole = "all"
+	c := console.New(console.Options{Host: openHost{address: address}, Config: settings, Env: env.NewReal(),
 		Log: slog.New(slog.DiscardHandler), PageSets: []console.PageSet{overview.Pages()}})
 	defer c.Close()
 	polling.Backoff(forever).Until(t, "the console shows the health", func() bool {

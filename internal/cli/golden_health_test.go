@@ -86,6 +86,7 @@ func (s *statusCluster) start(t *testing.T) string {
 	})
 	control(kmsg.DescribeCluster, func(req kmsg.Request, out kmsg.Response) {
 		out.(*kmsg.DescribeClusterResponse).Brokers = s.registered
+		out.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations = 1 << kmsg.ACLOperationDescribe
 		if q := req.(*kmsg.DescribeClusterRequest); s.onPort != nil && q.UnknownTags.Len() > 0 {
 			s.onPort(q, out.(*kmsg.DescribeClusterResponse))
 		}
