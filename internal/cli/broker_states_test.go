@@ -195,7 +195,8 @@ func TestBrokerStates_AllFrontEndsAgree(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			address := x.scene.start(t)
-			wants := map[string][]string{"cluster health": {x.line}, "doctor": nil, "cluster can-stop 2": nil, "topic describe t -O json": nil}
+			wants := map[string][]string{"cluster health": {x.line}, "doctor": nil, "cluster can-stop 2": nil,
+				"topic describe t -O json": nil}
 			if x.word != "" {
 				wants["topic describe t -O json"] = []string{"the broker is " + x.word}
 			}

@@ -153,7 +153,8 @@ func (a *app) clusterInfo(ctx context.Context, adm *kadm.Client) error {
 		info.Brokers[i].Load = load.OfBroker(info.Brokers[i].ID)
 	}
 	condition := connect.AskCondition(ctx, a.App.App)
-	info.count(m.Topics, healthcheck.AbsentOf(condition.Brokers), sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, a.Client) }))
+	info.count(m.Topics, healthcheck.AbsentOf(condition.Brokers),
+		sync.OnceValue(func() ops.Reassignments { return ops.TryReassignments(ctx, a.Client) }))
 	defer condition.Tell(a.App.App)
 	return a.Print(command.Listing{Value: info, Text: func(bool) error {
 		fmt.Fprintf(a.Streams.Out, "Cluster:           %s\nTopics:            %d\nPartitions:        %d\nLeaderless:        %d\nUnder-replicated:  %d\n\n",

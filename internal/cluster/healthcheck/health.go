@@ -236,15 +236,14 @@ func (h *Health) topic(partitions []Partition) {
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
 		leader := h.members[p.Leader]
-		state := leader.State()
-		if leader.isUnavailable() && !state.IsOut() {
+		if leader.isUnavailable() && !leader.State().IsOut() {
 			unknown = append(unknown, p.Partition)
 			continue
 		}
 		inSync := InSync(p.Present(), h.absent)
 		isShort := IsUnderReplicated(p.Replicas, inSync, p.Arriving)
 		switch {
-		case p.Leader == kafka.NoBroker, state == Down && !leader.Fenced: // Without a controller, a dead leader is not fenced.
+		case p.Leader == kafka.NoBroker, leader.State() == Down && !leader.Fenced: // Only a controller can fence a dead leader.
 			leaderless = append(leaderless, p.Partition)
 		// The leader cannot store records. The message about its broker explains why.
 		case (slices.Contains(h.absent, p.Leader) || p.leaderState().isAbsent()) && len(p.ISR) >= p.MinISR:

@@ -32,8 +32,9 @@ var wordings = [...]struct {
 	line         string
 }{
 	Serving: {word: "serving"},
-	RefusesClient: {"refusing this client", "", finding.ClientRefused, "(%[1]s) answers the other brokers, but not this client. Test TLS " +
-		"and the login with `holdfast doctor connect`. Also check max.connections.per.ip, the quota connection_creation_rate, and any proxy"},
+	RefusesClient: {"refusing this client", "", finding.ClientRefused, "(%[1]s) answers the other brokers, but not this client. " +
+		"Test TLS and the login with `holdfast doctor connect`. Also check max.connections.per.ip, the quota " +
+		"connection_creation_rate, and any proxy"},
 	WrongAddress: {"not at its address", "", finding.AddressTaken, "tells clients to connect to %s, but %s answers there, so they cannot " +
 		"reach the partitions that it leads. Correct its advertised.listeners, or the port mapping"},
 	Unreachable: {"unreachable", "", finding.AddressUnreachable, "tells clients to connect to %s, but nothing answers there. %s"},
@@ -41,7 +42,7 @@ var wordings = [...]struct {
 		"(%s). Connected clients may still work. Check the DNS; if the name has never resolved for clients, correct advertised.listeners"},
 	Unknown: {"unknown", "", finding.NotChecked, "has not reported its state: %[2]s"},
 	Fenced: {"fenced", "read the log of %s; restart a broker that is frozen or stays fenced", finding.BrokerFenced,
-		"(%s) is %s. Read its log before you replace its disk"},
+		"(%s) %s. Read its log before you replace its disk"},
 	Unresponsive: {"unresponsive", "restart %s if that lasts", finding.BrokerUnresponsive,
 		"(%[1]s) accepts connections but does not answer: it is paused, overloaded, or down behind a load balancer"},
 	Down: {risk.Stopped.Word, risk.Stopped.Advice, finding.BrokerDown, "(%s) is down: %s"},
@@ -65,9 +66,9 @@ func StateOf(b Broker) (_ State, evidence string) {
 	case b.Fenced && !b.Listens:
 		return Down, "nothing answers there"
 	case b.Fenced && b.IsRunning:
-		return Fenced, "running, but fenced: it has not caught up yet, or the controller does not hear from it"
+		return Fenced, "is running, but fenced: it has not caught up yet, or the controller does not hear from it"
 	case b.Fenced && b.PassedLastProbe:
-		return Fenced, "fenced and has not answered, but passed another broker's last probe: it may be starting, or have just stopped"
+		return Fenced, "is fenced and has not answered, but passed another broker's last probe: it may be starting, or have just stopped"
 	case b.Fenced:
 		return Unresponsive, ""
 	case b.Unlisted && b.Silent != nil: // Its address was not tested, because only other brokers can reach it.
