@@ -44,7 +44,7 @@ func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 		return nil, errors.New("the console does not ask admin listeners")
 	}
 	if !l.secret.IsZero() {
-		conn, err := (&net.Dialer{}).DialContext(q.Context(), "tcp", q.URL.Host)
+		conn, err := Secured{}.dialNetwork(q.Context(), "tcp", q.URL.Host)
 		if err != nil {
 			return nil, err
 		}
@@ -57,11 +57,11 @@ func (l AdminLogin) Do(q *http.Request) (*http.Response, error) {
 	if l.User != "" && (encrypted || l.allowPlaintext || IsLoopback(q.URL.Hostname())) {
 		q.SetBasicAuth(l.User, l.password)
 	}
-	if !encrypted || l.tls == nil {
-		return http.DefaultClient.Do(q)
+	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: Secured{}.dialNetwork, DisableKeepAlives: true}
+	if encrypted && l.tls != nil {
+		t.Proxy, t.TLSClientConfig = nil, client.ForHost(l.tls, q.URL.Hostname())
 	}
-	c := http.Client{Transport: &http.Transport{TLSClientConfig: client.ForHost(l.tls, q.URL.Hostname()), DisableKeepAlives: true}}
-	return c.Do(q)
+	return (&http.Client{Transport: t}).Do(q)
 }
 
 // doAsOperator sends a request over `conn`, authenticating with the broker secret by challenge and response. The

@@ -58,12 +58,12 @@ func (s Secured) sameAddress(ctx context.Context, given, host string, port int32
 func Lookup(ctx context.Context, host string) []string { return Secured{}.lookup(ctx, host) }
 
 func (s Secured) lookup(ctx context.Context, host string) (ips []string) {
-	if s.customDial != nil {
+	if !s.remembersNames() {
 		ips, _ = vnet.TCP{}.Lookup(ctx, host) // After a failure there are none.
 		return ips
 	}
-	addresses, _ := s.resolve(ctx, Address(host, 0)) // After a failure there are none.
-	for _, address := range addresses {
+	found, _ := systemResolver.Resolve(ctx, Address(host, 0), vnet.LookupWait) // After a failure there are none.
+	for _, address := range found.Addresses {
 		ip, _, _ := net.SplitHostPort(address)
 		ips = append(ips, ip)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/security/client"
 )
 
 // Links are the connections of a client, by the broker's address. They know which broker
@@ -122,7 +123,7 @@ func (ls *Links) Dial(ctx context.Context, network, address string) (net.Conn, e
 	ls.mu.Lock()
 	ls.open[l] = struct{}{}
 	ls.mu.Unlock()
-	return ls.to.encrypt(ctx, l, address)
+	return client.Encrypt(ctx, l, ls.to.TLS, address)
 }
 
 // OnBrokerConnect is called by the client after every attempt to connect.

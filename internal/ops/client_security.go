@@ -3,7 +3,6 @@ package ops
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -54,28 +53,5 @@ func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
-	return s.encrypt(ctx, conn, address)
-}
-
-// encrypt performs the TLS handshake on a new connection if TLS is configured. It closes the connection if the
-// handshake fails.
-func (s Secured) encrypt(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
-	if s.TLS == nil {
-		return conn, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
-	defer cancel()
-	c := tls.Client(conn, s.tlsFor(address))
-	if err := c.HandshakeContext(ctx); err != nil {
-		_ = conn.Close()
-		return nil, fmt.Errorf("TLS with %s: %w", address, err)
-	}
-	return c, nil
-}
-
-func (s Secured) tlsFor(address string) *tls.Config {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return client.ForHost(s.TLS, host)
-	}
-	return client.ForHost(s.TLS, address)
+	return client.Encrypt(ctx, conn, s.TLS, address)
 }

@@ -2,6 +2,7 @@ package lint
 
 import (
 	"go/ast"
+	"go/types"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,8 +60,35 @@ func checkTerminals(t *tree) (found []finding) {
 	return found
 }
 
-// dialers may build a net.Dialer or a net.ListenConfig.
-var dialers = []string{"vnet", "machine", "ops", "cli", "tests"}
+// listeners may build a net.ListenConfig.
+var listeners = []string{"vnet", "machine", "ops", "cli", "tests"}
+
+// secondDialer finds connections that bypass vnet.Dialer, whose lookup would count against the limit of the dial.
+func secondDialer(f *file, imports map[string]string, n ast.Node) (what string) {
+	if f.isAmong("vnet", "tests", "tools") || strings.HasSuffix(f.path, "/faults_on.go") { // The latter wraps a vnet.Net.
+		return ""
+	}
+	switch n := n.(type) {
+	case *ast.SelectorExpr:
+		from, name := member(imports, n)
+		if isOneOf(from+"."+name, "net.Dialer", "crypto/tls.Dial", "crypto/tls.Dialer", "net/http.DefaultClient",
+			"net/http.DefaultTransport", "net/http.Get", "net/http.Post") {
+			return from + "." + name
+		}
+		if network, ok := n.X.(*ast.SelectorExpr); ok && n.Sel.Name == "Dial" && isOneOf(network.Sel.Name, "Net", "Network") {
+			return "Net.Dial"
+		}
+	case *ast.CompositeLit:
+		setsDial := func(field ast.Expr) bool {
+			pair, ok := field.(*ast.KeyValueExpr)
+			return ok && types.ExprString(pair.Key) == "DialContext"
+		}
+		if from, name := member(imports, n.Type); from == "net/http" && name == "Transport" && !slices.ContainsFunc(n.Elts, setsDial) {
+			return "http.Transport without DialContext"
+		}
+	}
+	return ""
+}
 
 // secretKeepers are the packages that compare passwords, keys and proofs, and secretBans are for them
 // alone.
@@ -107,6 +135,9 @@ func checkCalls(t *tree) (found []finding) {
 }
 
 func bannedNode(f *file, imports map[string]string, n ast.Node) (what, instead string) {
+	if what = secondDialer(f, imports, n); what != "" {
+		return what, "use vnet.Dialer"
+	}
 	switch n := n.(type) {
 	case *ast.CallExpr:
 		if what, instead = bannedMember(f, imports, n.Fun); what != "" {
@@ -116,7 +147,7 @@ func bannedNode(f *file, imports map[string]string, n ast.Node) (what, instead s
 			return id.Name, "write to slog"
 		}
 	case *ast.CompositeLit:
-		if from, name := member(imports, n.Type); from == "net" && isOneOf(name, "Dialer", "ListenConfig") && !f.isAmong(dialers...) {
+		if from, name := member(imports, n.Type); from == "net" && name == "ListenConfig" && !f.isAmong(listeners...) {
 			return "net." + name, "use vnet.Net"
 		}
 	case *ast.FuncDecl:

@@ -205,7 +205,7 @@ func checkKnownNames(t *tree) (found []finding) {
 			found = append(found, finding{layersFile + "#" + pattern, 0, "there is no package " + pattern})
 		}
 	}
-	named := slices.Concat(goroutinePackages, filePackages, secretKeepers, formatPackages, dialers,
+	named := slices.Concat(goroutinePackages, filePackages, secretKeepers, formatPackages, listeners,
 		[]string{"record", "wire"})
 	for _, b := range slices.Concat(bans, bannedImports) {
 		named = append(named, b.allowed...)

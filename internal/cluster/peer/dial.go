@@ -23,25 +23,18 @@ func (e proofError) Unwrap() error { return e.error }
 // dial connects to each IP address of a HOST:PORT in turn, until `use` accepts a connection, and returns that IP:PORT.
 // The error is a refusal only if every address has refused. Otherwise an error of `use` is preferred, because it
 // says more.
-func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) error) (dialed string, failure error) {
+func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) error) (_ string, failure error) {
 	found, err := p.resolver.Resolve(ctx, address, firstLookupWait)
 	if err != nil {
 		return "", err
 	}
-	for _, at := range found.Addresses {
-		nc, err := p.o.Env.Net.Dial(at, dialMax)
-		isOpen := err == nil
-		if isOpen {
-			err = use(nc)
-		}
-		if err == nil {
-			return at, nil
-		}
-		if failure == nil || isOpen || vnet.IsRefused(failure) {
+	_, dialed, failures := p.o.Env.Dialer(dialMax).First(ctx, found.Addresses, use)
+	if dialed != "" {
+		return dialed, nil
+	}
+	for _, err := range failures {
+		if _, isOpened := errors.AsType[proofError](err); failure == nil || isOpened || vnet.IsRefused(failure) {
 			failure = err
-		}
-		if ctx.Err() != nil {
-			return "", ctx.Err()
 		}
 	}
 	if found.IsRemembered {
@@ -83,7 +76,7 @@ func (l *link) dialProven(ctx context.Context, address string) (c *connection, _
 // AwaitLookup waits, as long as a command does, until the DNS has answered for a HOST:PORT. A request waits only a
 // second for that, because brokers repeat their requests.
 func (p *Peers) AwaitLookup(ctx context.Context, address string) {
-	_, _ = p.resolver.Resolve(ctx, address, vnet.CommandLookupWait) // The next request reports a failure.
+	_, _ = p.resolver.Resolve(ctx, address, vnet.LookupWait) // The next request reports a failure.
 }
 
 // noteEnd records whether the other broker's own machine has closed a connection. A reset does not count, because it

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -168,9 +167,7 @@ type transport struct{ c *Client }
 func (t transport) RoundTrip(q *http.Request) (*http.Response, error) {
 	o := t.c.o
 	once := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: providerTimeout,
-		Proxy: http.ProxyFromEnvironment, DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
-			return o.Env.Net.Dial(address, providerTimeout)
-		}}
+		Proxy: http.ProxyFromEnvironment, DialContext: o.Env.Dialer(providerTimeout).DialContext}
 	if truststore := o.Settings.Tokens.Truststore; !truststore.IsZero() {
 		authorities, err := certs.ReadTruststore(o.Env.FS, truststore)
 		if err != nil {

@@ -30,8 +30,8 @@ const (
 	// deleted.
 	probeLife = time.Hour
 	// deleteTimeout limits the deletion of probe objects, so that a store check has time left to report that only
-	// deletions hang.
-	deleteTimeout = 5 * time.Second
+	// deletions hang. It outlasts a lookup with one dead name server.
+	deleteTimeout = 8 * time.Second
 )
 
 // Check reads the archive's marker object, and then tests put, get, list and delete on a temporary probe object. A

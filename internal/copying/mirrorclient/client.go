@@ -104,9 +104,13 @@ func (s *Source) Close() {
 // newClient creates a franz-go client that counts its connection attempts in `dials`, because the library
 // reconnects without telling the caller.
 func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, error) {
-	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		dials.Add(1)
-		return s.dial(ctx, address)
+		conn, err := s.env.Dialer(dialLimit).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return client.Encrypt(ctx, conn, s.tls, address)
 	}
 	options := []kgo.Opt{kgo.Dialer(dial), kgo.ClientID(s.id), kgo.DisableClientMetrics(), kgo.RequestTimeoutOverhead(timeoutOverhead),
 		kgo.BrokerMaxReadBytes(replyMax), kgo.ConnIdleTimeout(5 * time.Minute)}
@@ -114,24 +118,6 @@ func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, e
 		options = append(options, kgo.SASL(s.login...))
 	}
 	return kgo.NewClient(append(options, more...)...)
-}
-
-func (s *Source) dial(ctx context.Context, address string) (net.Conn, error) {
-	conn, err := s.env.Net.Dial(address, dialLimit)
-	if err != nil || s.tls == nil {
-		return conn, err
-	}
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		return nil, errors.Join(err, conn.Close())
-	}
-	ctx, cancel := context.WithTimeout(ctx, dialLimit)
-	defer cancel()
-	encrypted := tls.Client(conn, client.ForHost(s.tls, host))
-	if err := encrypted.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("TLS with %s: %w", address, err), conn.Close())
-	}
-	return encrypted, nil
 }
 
 // failure converts a franz-go error to an error with a cause. `what` describes the request for the message.

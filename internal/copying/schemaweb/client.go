@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -53,7 +52,7 @@ func (s Settings) Transport(fs vfs.FS) (*http.Transport, error) {
 		return nil, err
 	}
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: connectTimeMax, IdleConnTimeout: time.Minute,
-		MaxResponseHeaderBytes: 64 << 10, MaxIdleConnsPerHost: idleMax}
+		MaxResponseHeaderBytes: 64 << 10, MaxIdleConnsPerHost: idleMax, DialContext: env.NewReal().Dialer(connectTimeMax).DialContext}
 	if t.TLSClientConfig, err = encrypted.TLS(fs); err != nil {
 		return nil, fmt.Errorf("TLS for the schema registry: %w", err)
 	}
@@ -80,7 +79,7 @@ func New(s Settings, e env.Env) (c *Client, err error) {
 	}
 	if e.Net != nil {
 		c.transport.Proxy = nil
-		c.transport.DialContext = func(_ context.Context, _, to string) (net.Conn, error) { return e.Net.Dial(to, connectTimeMax) }
+		c.transport.DialContext = e.Dialer(connectTimeMax).DialContext
 	}
 	return c, nil
 }

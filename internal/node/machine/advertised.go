@@ -2,16 +2,15 @@ package machine
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
-	"syscall"
 	"time"
 
 	"holdfast/internal/config"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vnet"
 )
 
 // advertisedWait is the timeout for checking one advertised address, including the DNS lookup.
@@ -38,16 +37,12 @@ func isClosedLocalPort(ctx context.Context, at config.Endpoint) bool {
 	if err != nil || slices.ContainsFunc(addresses, isRemoteAddr) {
 		return false
 	}
-	refused := false
+	var local []string
 	for _, a := range addresses {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(a.Unmap().String(), strconv.Itoa(at.Port)))
-		if err == nil {
-			_ = conn.Close() // Nothing was written, so a close error does not matter.
-			return false
-		}
-		refused = refused || errors.Is(err, syscall.ECONNREFUSED)
+		local = append(local, netip.AddrPortFrom(a.Unmap(), uint16(at.Port)).String())
 	}
-	return refused
+	open, _, failures := env.NewReal().Dialer(advertisedWait).First(ctx, local, net.Conn.Close)
+	return open == nil && slices.ContainsFunc(failures, vnet.IsRefused)
 }
 
 func isRemoteAddr(a netip.Addr) bool {

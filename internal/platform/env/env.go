@@ -3,6 +3,7 @@ package env
 import (
 	"crypto/rand"
 	"encoding/binary"
+	"time"
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
@@ -15,6 +16,11 @@ type Env struct {
 	FS    vfs.FS
 	Net   vnet.Net
 	Rand  Rand
+}
+
+// Dialer returns a dialer that gives each IP address `limit`, and remembers none.
+func (e Env) Dialer(limit time.Duration) vnet.Dialer {
+	return vnet.Dialer{Net: e.Net, Clock: e.Clock, Limit: limit}
 }
 
 // Rand is a source of randomness. It is safe for concurrent use.

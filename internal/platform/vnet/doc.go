@@ -25,8 +25,9 @@
 //
 //	vnet.go        Net, TCP, and the kinds of errors
 //	errors_*.go    the error numbers of each system
+//	dialer.go      Dialer, which opens all outgoing connections
 //	resolver.go    Resolver
-//	run.go         the goroutines of its lookups
+//	run.go         the goroutines of lookups, and the loop over addresses
 //	ended*.go      whether the peer has finished sending
 //	sendfile_*.go  sending a file without copying it
 //	watched*.go    a connection that reports its waits

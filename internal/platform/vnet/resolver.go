@@ -19,8 +19,8 @@ const (
 	lookupMax = 30 * time.Second
 	// promptAnswer is how long a lookup may take before its callers use the previous answer.
 	promptAnswer = 200 * time.Millisecond
-	// CommandLookupWait is how long a command waits for the first answer for a name. It outlasts two dead name servers.
-	CommandLookupWait = 12 * time.Second
+	// LookupWait is how long a Dialer waits for the first answer for a name. It outlasts two dead name servers.
+	LookupWait = 12 * time.Second
 )
 
 // Resolver looks up the names of addresses that are dialed again and again. It asks the DNS each time, and uses the

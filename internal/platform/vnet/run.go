@@ -2,6 +2,9 @@ package vnet
 
 import (
 	"context"
+	"net"
+	"slices"
+	"sync"
 
 	"holdfast/internal/platform/clock"
 )
@@ -42,4 +45,39 @@ func (r *Resolver) Close() {
 	r.cancel()
 	r.mu.Unlock()
 	r.lookups.Wait()
+}
+
+// First dials each IP:PORT in order until `use` accepts a connection, and returns that connection and its address, or
+// else the error of each address. `use` gets one connection at a time, and closes those that it rejects.
+func (d Dialer) First(ctx context.Context, addresses []string, use func(net.Conn) error) (accepted net.Conn, at string, _ []error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	failures, turn := slices.Repeat([]error{context.Canceled}, len(addresses)), make(chan struct{}, 1)
+	var attempts sync.WaitGroup
+	for i, address := range addresses {
+		ended := make(chan struct{})
+		attempts.Go(func() {
+			defer close(ended)
+			conn, err := d.connect(ctx, address)
+			turn <- struct{}{}
+			defer func() { <-turn }()
+			switch {
+			case err != nil:
+				failures[i] = err
+			case accepted != nil:
+				_ = conn.Close() // Nothing was sent.
+			default:
+				failures[i] = use(conn)
+				if failures[i] == nil {
+					accepted, at = conn, address
+					cancel()
+				}
+			}
+		})
+		if !clock.Wait(ctx, d.Clock, nextAddressAfter, ended) || ctx.Err() != nil {
+			break
+		}
+	}
+	attempts.Wait()
+	return accepted, at, failures
 }

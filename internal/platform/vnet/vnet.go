@@ -12,7 +12,7 @@ import (
 type Net interface {
 	// Listen opens a listener on host:port; port 0 picks a free one.
 	Listen(address string) (net.Listener, error)
-	// Dial connects to host:port within timeout.
+	// Dial connects to host:port within timeout, which includes a lookup. Outside tests, use a Dialer.
 	Dial(address string, timeout time.Duration) (net.Conn, error)
 	// Lookup returns the IP addresses of a host name: at least one, or an error.
 	Lookup(ctx context.Context, name string) ([]string, error)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -23,6 +22,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vnet"
 )
 
 // DefaultRegion is the AWS region to use if none is configured.
@@ -68,7 +68,7 @@ func (e *Environment) Keys(ctx context.Context) (Keys, *Error) {
 
 func (e *Environment) load(ctx context.Context) (aws.Config, error) {
 	client := awshttp.NewBuildableClient().WithTimeout(requestTimeout).WithTransportOptions(
-		func(t *http.Transport) { t.DialContext = e.dial })
+		func(t *http.Transport) { t.DialContext = e.Env.Dialer(dialTimeout).DialContext })
 	renewEarly := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewAhead }
 	found, err := awsconfig.LoadDefaultConfig(ctx,
 		awsconfig.WithRegion(e.Region),
@@ -100,24 +100,11 @@ func (r Role) apply(o *stscreds.AssumeRoleOptions) {
 	}
 }
 
-// dialError wraps the error of a failed connection attempt, so that explain can recognise the failure.
-type dialError struct{ error }
-
-func (u dialError) Unwrap() error { return u.error }
-
-func (e *Environment) dial(_ context.Context, _, address string) (net.Conn, error) {
-	conn, err := e.Env.Net.Dial(address, dialTimeout)
-	if err != nil {
-		return nil, dialError{err}
-	}
-	return conn, nil
-}
-
 // explain converts an SDK error to an Error with advice. It quotes little of the SDK's text, which can contain a
 // token or the output of a credential_process.
 func (e *Environment) explain(err error) *Error {
 	failed := e.Setting + " gives no keys: "
-	if u, is := errors.AsType[dialError](err); is {
+	if u, is := errors.AsType[vnet.DialError](err); is {
 		return &Error{Cause: Unreachable, Text: fmt.Sprintf("%s%v; check the way to the service that hands out the role", failed, u)}
 	}
 	if p, is := errors.AsType[*fs.PathError](err); is {

@@ -1,12 +1,15 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"fmt"
 	"net"
 	"slices"
+	"time"
 )
 
 var (
@@ -14,6 +17,24 @@ var (
 	oidAlternativeNames = asn1.ObjectIdentifier{2, 5, 29, 17}
 	oidNameConstraints  = asn1.ObjectIdentifier{2, 5, 29, 30}
 )
+
+const handshakeTimeout = 5 * time.Second
+
+// Encrypt performs the TLS handshake on a new connection to a HOST:PORT, unless `all` is nil. A failure closes the connection.
+func Encrypt(ctx context.Context, conn net.Conn, all *tls.Config, address string) (net.Conn, error) {
+	if all == nil {
+		return conn, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	host, _, _ := net.SplitHostPort(address) // The dial has refused a malformed address.
+	encrypted := tls.Client(conn, ForHost(all, host))
+	if err := encrypted.HandshakeContext(ctx); err != nil {
+		_ = conn.Close() // The handshake's error says more.
+		return nil, fmt.Errorf("TLS with %s: %w", address, err)
+	}
+	return encrypted, nil
+}
 
 // ForHost adapts a configuration from Settings.TLS for connections to one host. As in Java, and unlike Go's
 // default, a certificate without alternative names is accepted if its common name matches the host. This never

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
+	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -108,7 +109,7 @@ func (t oauthSettings) newFetcher(fs vfs.FS) (func(context.Context) (string, err
 	}
 	web := &http.Client{
 		Timeout: tokenTimeout,
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
+		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: env.NewReal().Dialer(tokenTimeout).DialContext,
 			TLSClientConfig:   &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 			DisableKeepAlives: true},
 		// Do not follow redirects, because the client secret must be sent only to the configured URL.

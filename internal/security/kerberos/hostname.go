@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/netip"
 	"strings"
+
+	"holdfast/internal/platform/vnet"
 )
 
 // resolver is the part of net.Resolver that finds a host's canonical name.
@@ -23,7 +25,7 @@ func (c *krb5Conf) canonicalName(ctx context.Context, dns resolver, host string)
 	if !isOnByDefault(mode) && !strings.EqualFold(mode, "fallback") {
 		return host
 	}
-	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*vnet.LookupWait) // With a dead name server, the three lookups take 15 s.
 	defer cancel()
 	name := host
 	if _, err := netip.ParseAddr(host); err != nil {

@@ -21,10 +21,11 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vnet"
 )
 
 const (
-	// kdcTimeout limits the connection to a KDC, and then its reply. It also limits a lookup in DNS.
+	// kdcTimeout limits the connection to a KDC, and then its reply.
 	kdcTimeout  = 3 * time.Second
 	kdcReplyMax = 1 << 20
 )
@@ -154,7 +155,7 @@ func (k *kdcClient) ask(ctx context.Context, realm string, encode func() ([]byte
 			return ctx.Err()
 		}
 		var reply []byte
-		if reply, err = k.roundTrip(address, request); err != nil {
+		if reply, err = k.roundTrip(ctx, address, request); err != nil {
 			continue
 		}
 		var refusal messages.KRBError
@@ -181,7 +182,7 @@ func (k *kdcClient) addresses(ctx context.Context, realm string) (list []string)
 	if len(list) > 0 || !k.conf.usesDNS() {
 		return list
 	}
-	ctx, cancel := context.WithTimeout(ctx, kdcTimeout)
+	ctx, cancel := context.WithTimeout(ctx, vnet.LookupWait)
 	defer cancel()
 	_, records, _ := net.DefaultResolver.LookupSRV(ctx, "kerberos", "tcp", realm+".") // The caller reports an empty list.
 	for _, r := range records {
@@ -190,8 +191,8 @@ func (k *kdcClient) addresses(ctx context.Context, realm string) (list []string)
 	return list
 }
 
-func (k *kdcClient) roundTrip(address string, request []byte) ([]byte, error) {
-	conn, err := k.env.Net.Dial(address, kdcTimeout)
+func (k *kdcClient) roundTrip(ctx context.Context, address string, request []byte) ([]byte, error) {
+	conn, err := k.env.Dialer(kdcTimeout).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package objectstest
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -27,6 +28,9 @@ func (f Fence) Dial(address string, timeout time.Duration) (net.Conn, error) {
 	}
 	return f.Net.Dial(address, timeout)
 }
+
+// Lookup implements vnet.Net. It asks no name server, and leaves the name for Dial to check.
+func (Fence) Lookup(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
 
 // Isolate hides the machine's AWS and Azure configuration from the SDKs for this test: configuration files,
 // environment variables, proxies and the instance metadata service.

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"time"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/login"
 )
 
@@ -39,9 +39,7 @@ func (k *Keys) read(ctx context.Context) (login.KeySet, error) {
 // and the TLS handshake have their own timeouts, because they continue after the request is cancelled.
 func (k *Keys) transport() (*http.Transport, error) {
 	t := &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10, TLSHandshakeTimeout: fetchTimeout,
-		DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
-			return k.o.Net.Dial(address, fetchTimeout)
-		}}
+		DialContext: vnet.Dialer{Net: k.o.Net, Clock: k.o.Clock, Limit: fetchTimeout}.DialContext}
 	// Use no proxy for plain HTTP. The server is on this machine, and a proxy could replace the keys.
 	if k.source.Scheme != "https" {
 		return t, nil

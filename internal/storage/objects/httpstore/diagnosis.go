@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/storage/objects"
 )
 
@@ -95,7 +96,7 @@ func (s Service) Diagnose(err error) (Diagnosis, bool) {
 func (s Service) diagnoseConnection(b connError) Diagnosis {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](b)
 	_, plain := errors.AsType[tls.RecordHeaderError](b)
-	_, unanswered := errors.AsType[dialError](b)
+	_, unanswered := errors.AsType[vnet.DialError](b)
 	_, unnamed := errors.AsType[*net.DNSError](b)
 	switch {
 	case untrusted:

@@ -51,16 +51,11 @@ func (s Service) NewTransport(caFile string, e env.Env) (*http.Transport, error)
 	return t, nil
 }
 
-// dialError wraps the failure to establish a connection to the store.
-type dialError struct{ error }
-
-func (u dialError) Unwrap() error { return u.error }
-
 func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
-	return func(_ context.Context, _, address string) (net.Conn, error) {
-		c, err := e.Net.Dial(address, dialLimit)
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c, err := e.Dialer(dialLimit).DialContext(ctx, network, address)
 		if err != nil {
-			return nil, dialError{err}
+			return nil, err
 		}
 		return idleTimeoutConn{c, e.Clock, new(atomic.Int64)}, nil
 	}
