@@ -6,9 +6,11 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -68,6 +70,22 @@ func (n *Node) lookUp(ctx context.Context, address string) (l reach.Lookup, ok b
 	addresses, err := n.o.DNS.Lookup(ctx, host)
 	failure, isDNS := errors.AsType[*net.DNSError](err)
 	return reach.Lookup{Name: host, Addresses: addresses}, err == nil || isDNS && failure.IsNotFound
+}
+
+// deniedNames warns of live brokers that this one could not find after a restart, or returns "". The name of a broker
+// that is down may be missing on purpose, as that of a deleted pod is.
+func (n *Node) deniedNames(image *meta.Image) string {
+	var denied []string
+	for _, b := range image.Brokers() {
+		if b.IsLive() && n.peers.IsNameDenied(b.ID) {
+			denied = append(denied, n.peers.Address(b.ID))
+		}
+	}
+	if len(denied) == 0 {
+		return ""
+	}
+	return `the DNS answers "no such host" for ` + strings.Join(denied, ", ") +
+		"; this broker uses the last known addresses until it stops, so repair the DNS before you restart it"
 }
 
 // isNewToDNS reports whether this broker has started so recently that DNS caches may not have its address yet.

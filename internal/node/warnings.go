@@ -71,6 +71,7 @@ func (n *Node) warnings() (list []finding.Finding) {
 	}
 	take(memory)
 	take(finding.CompactionLate.New(n.lateCompaction()))
+	take(finding.NameDenied.New(n.deniedNames(image)))
 	take(finding.ClockSkew.New(n.time.Warning()))
 	take(finding.LastRunUnwritable.New(n.runs.warning()))
 	take(slices.Concat(n.unreadChecks(), n.missedChecks(), n.stormChecks(), shareGroupChecks(n.dispatcher.Problems()))...)

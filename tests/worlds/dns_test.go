@@ -36,10 +36,10 @@ func (w *world) setDNS(d vnet.DNS, members ...*broker) {
 	}
 }
 
-// failDNS loses or delays the lookups of all members. Clients keep their DNS. The fault demands nothing by itself,
+// failDNS loses, denies or delays the lookups of all members. Clients keep their DNS. The fault demands nothing by itself,
 // because a broker that has just started remembers no address.
 func failDNS(w *world, b faultTarget) func() {
-	d := oneOf(b.dice, vnet.DNS{Lost: true}, vnet.DNS{Delay: between(b.dice, 100*time.Millisecond, slowestAnswer)})
+	d := oneOf(b.dice, vnet.DNS{Lost: true}, vnet.DNS{Denies: true}, vnet.DNS{Delay: between(b.dice, 100*time.Millisecond, slowestAnswer)})
 	w.note("the DNS of all members: %+v", d)
 	w.setDNS(d, w.main.members()...)
 	return func() { w.setDNS(vnet.DNS{}, w.main.members()...) }
@@ -72,13 +72,13 @@ func killWithoutDNS(w *world, b faultTarget) func() {
 	return heal
 }
 
-// changeAddress restarts a broker at another address, while the DNS of the other members is lost. The old address
+// changeAddress restarts a broker at another address, while the DNS of the other members fails. The old address
 // refuses connections, is silent, or belongs to another member. When that DNS returns, perhaps slowly, the others
 // have to prefer its answer to the address that they remember.
 func changeAddress(w *world, b faultTarget) func() {
 	w.awaitLookups()
 	moved, others, network := b.broker, w.main.others(b.broker), w.ground.Network
-	w.setDNS(vnet.DNS{Lost: true}, others...)
+	w.setDNS(oneOf(b.dice, vnet.DNS{Lost: true}, vnet.DNS{Denies: true}), others...)
 	moved.Kill(b.dice.Uint64())
 	network.PowerOff("silent")
 	heir := oneOf(b.dice, "refusing", "silent", oneOf(b.dice, others...).Host)

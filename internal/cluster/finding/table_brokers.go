@@ -127,6 +127,9 @@ var (
 		Lines:   []string{"has recently connected to ..., which cannot connect to it"},
 		Meaning: "It has a new address.",
 		Remedy:  "[Wait for the DNS](../guide/disks.md#a-broker-has-a-new-address)."})
+	NameDenied = network.declare(Kind{Code: "name-denied", Severity: Warning, Check: "dns",
+		Meaning: "The broker's DNS no longer knows other brokers, so it uses [their last addresses](health.md#a-slow-or-failing-dns).",
+		Remedy:  "Repair the DNS before you restart a broker."})
 	CutOff = network.declare(Kind{Code: "cut-off", Severity: NotReady, Check: "links", Cause: "cut-off",
 		Meaning: "Most brokers cannot reach this one.",
 		Remedy:  "Check its firewall and MTU."})

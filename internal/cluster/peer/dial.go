@@ -12,7 +12,7 @@ import (
 )
 
 // errRemembered marks a failure at addresses that the DNS has not confirmed just now.
-var errRemembered = errors.New("the DNS is slow or fails, so its last answer was used")
+var errRemembered = errors.New("the DNS is slow or fails, so the last known addresses were used")
 
 // proofError says that a connection was opened, and that the proof on it has failed.
 type proofError struct{ error }
@@ -36,6 +36,9 @@ func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) err
 		if _, isOpened := errors.AsType[proofError](err); failure == nil || isOpened || vnet.IsRefused(failure) {
 			failure = err
 		}
+	}
+	if found.Denial != nil {
+		return "", fmt.Errorf("%w (%w: %w)", failure, errRemembered, found.Denial)
 	}
 	if found.IsRemembered {
 		return "", fmt.Errorf("%w (%w)", failure, errRemembered)
@@ -77,6 +80,11 @@ func (l *link) dialProven(ctx context.Context, address string) (c *connection, _
 // second for that, because brokers repeat their requests.
 func (p *Peers) AwaitLookup(ctx context.Context, address string) {
 	_, _ = p.resolver.Resolve(ctx, address, vnet.LookupWait) // The next request reports a failure.
+}
+
+// IsNameDenied reports whether a broker is dialed at its last addresses, because the DNS has last answered "no such host".
+func (p *Peers) IsNameDenied(broker kafka.BrokerID) bool {
+	return p.resolver.IsDenied(p.Address(broker))
 }
 
 // noteEnd records whether the other broker's own machine has closed a connection. A reset does not count, because it

@@ -29,6 +29,8 @@ func withNames(t *testing.T, test func(t *testing.T, network *vnet.Mem, a *node)
 	})
 }
 
+var failingDNS = []vnet.DNS{{Lost: true}, {Delay: 5 * time.Second}, {Denies: true}, {Denies: true, Delay: 5 * time.Second}}
+
 func mustReach(t *testing.T, a *node) {
 	t.Helper()
 	if _, err := a.submit(2, "hello", 5*time.Second); err != nil {
@@ -44,7 +46,7 @@ func sawDeath(a *node) (saw bool) {
 }
 
 func TestDial_UsesTheLastAddressWhileTheDNSFails(t *testing.T) {
-	for _, dns := range []vnet.DNS{{Lost: true}, {Delay: 5 * time.Second}} {
+	for _, dns := range failingDNS {
 		withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
 			mustReach(t, a)
 			network.SetDNS("b1", dns)
@@ -74,7 +76,7 @@ func TestDial_ALateFirstAnswerServesTheNextAttempt(t *testing.T) {
 	})
 }
 
-func TestDial_AnyAnswerWins(t *testing.T) {
+func TestDial_ANewAddressWins(t *testing.T) {
 	for _, delay := range []time.Duration{0, 5 * time.Second} {
 		withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
 			mustReach(t, a)
@@ -86,8 +88,8 @@ func TestDial_AnyAnswerWins(t *testing.T) {
 				<-time.After(delay + time.Second)
 				return a.peers.Handshake(2)
 			}
-			if lookup, ok := errors.AsType[*net.DNSError](afterAnswer()); !ok || !lookup.IsNotFound {
-				t.Errorf("delay %v: the old address is still used after \"no such host\"", delay)
+			if err := afterAnswer(); err != nil || !a.peers.IsNameDenied(2) {
+				t.Errorf("delay %v: after \"no such host\", the dial ends with %v, want the old address and a denied name", delay, err)
 			}
 			if afterAnswer("b3") == nil {
 				t.Errorf("delay %v: broker 2 is reached although its name leads to broker 3", delay)
@@ -95,6 +97,25 @@ func TestDial_AnyAnswerWins(t *testing.T) {
 			network.SetAddress("old", "silent")
 			if err := afterAnswer("b2"); err != nil {
 				t.Errorf("delay %v: broker 2 is not found at its new address: %v", delay, err)
+			}
+			if a.peers.IsNameDenied(2) {
+				t.Errorf("delay %v: the name counts as denied, although the DNS knows it again", delay)
+			}
+		})
+	}
+}
+
+func TestDial_AFailureNamesADenial(t *testing.T) {
+	for _, wasKnown := range []bool{false, true} {
+		withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
+			if wasKnown {
+				mustReach(t, a)
+			}
+			network.SetName("two")
+			network.SetAddress("old", "refusing")
+			err := a.peers.Handshake(2)
+			if lookup, ok := errors.AsType[*net.DNSError](err); !ok || !lookup.IsNotFound {
+				t.Errorf("known before: %v; the error is %v, want \"no such host\" in it", wasKnown, err)
 			}
 		})
 	}
@@ -144,7 +165,7 @@ func TestRefused_SeesADeathWithoutTheDNS(t *testing.T) {
 
 // Another machine takes over the address of a running broker, resets its connections and refuses new ones.
 func TestRefused_NotAtAnAddressThatALiveBrokerHasLeft(t *testing.T) {
-	for _, dns := range []vnet.DNS{{Lost: true}, {Delay: 5 * time.Second}} {
+	for _, dns := range failingDNS {
 		withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
 			mustReach(t, a)
 			network.SetDNS("b1", dns)

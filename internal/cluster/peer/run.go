@@ -17,6 +17,7 @@ import (
 func New(o Options) *Peers {
 	o.Encryption = cmp.Or(o.Encryption, new(seal.Policy))
 	p := &Peers{o: o, resolver: vnet.NewResolver(o.Env.Net, o.Env.Clock)}
+	p.resolver.KeepsAddresses = true
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.mu.links = make(map[linkKey]*link)
 	p.mu.places = newPlaces()

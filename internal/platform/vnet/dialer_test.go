@@ -40,7 +40,7 @@ func TestDialer_TheLookupAndEachAddressHaveTheirOwnLimits(t *testing.T) {
 }
 
 func TestDialer_RemembersNoAddress(t *testing.T) {
-	for _, dns := range []vnet.DNS{{Lost: true}, {Delay: time.Minute}} {
+	for _, dns := range []vnet.DNS{{Lost: true}, {Delay: time.Minute}, {Denies: true}} {
 		withDialer(t, func(t *testing.T, m *vnet.Mem, d vnet.Dialer) {
 			if _, err := d.DialContext(t.Context(), "tcp", "store:1"); err != nil {
 				t.Fatal(err)
@@ -116,6 +116,22 @@ func TestFirst_ReturnsTheErrorOfEachAddress(t *testing.T) {
 		conn, _, got := d.First(t.Context(), []string{"up:1", "refusing:1", "also-up:1"}, func(net.Conn) error { return rejected })
 		if conn != nil || !errors.Is(got[0], rejected) || !vnet.IsRefused(got[1]) || !errors.Is(got[2], rejected) {
 			t.Errorf("the errors are %v, want a rejection, a refusal and a rejection", got)
+		}
+	})
+}
+
+// A command sends its password to whoever is at the address, so its Resolver obeys the DNS.
+func TestResolver_NoSuchHostEndsAnAddressByDefault(t *testing.T) {
+	withDialer(t, func(t *testing.T, m *vnet.Mem, d vnet.Dialer) {
+		d.Resolver = vnet.NewResolver(d.Net, d.Clock)
+		defer d.Resolver.Close()
+		if _, err := d.DialContext(t.Context(), "tcp", "store:1"); err != nil {
+			t.Fatal(err)
+		}
+		m.SetDNS("a", vnet.DNS{Denies: true})
+		_, err := d.DialContext(t.Context(), "tcp", "store:1")
+		if lookup, ok := errors.AsType[*net.DNSError](err); !ok || !lookup.IsNotFound {
+			t.Errorf("the dial ends with %v, want \"no such host\"", err)
 		}
 	})
 }

@@ -16,8 +16,9 @@ const (
 
 // DNS is how the name servers treat the queries of one host. With the zero DNS, they answer at once.
 type DNS struct {
-	Delay time.Duration // Delay is how long each answer takes.
-	Lost  bool          // Lost is true if no query is answered.
+	Delay  time.Duration // Delay is how long each answer takes.
+	Lost   bool          // Lost is true if no query is answered.
+	Denies bool          // Denies is true if every answer is "no such host".
 }
 
 // SetDNS sets how the queries of a host are treated from now on.
@@ -63,7 +64,7 @@ func (m *Mem) lookup(host, name string, d *deadline, canceled <-chan struct{}) (
 		}
 		switch {
 		case dns.Lost:
-		case len(addresses) == 0:
+		case dns.Denies, len(addresses) == 0:
 			return nil, &net.DNSError{Err: "no such host", Name: name, IsNotFound: true}
 		default:
 			return slices.Clone(addresses), nil

@@ -27,6 +27,10 @@ const (
 // previous answer only while the DNS is slow or fails. A lookup continues after its callers have stopped waiting, so a
 // late answer serves the next caller. A Resolver is safe for concurrent use.
 type Resolver struct {
+	// KeepsAddresses makes the last addresses outlast "no such host" too, which Go also reports when the server of a
+	// search domain fails. Set it before the first lookup, and only if whoever answers has to prove who it is.
+	KeepsAddresses bool
+
 	net     Net
 	clock   clock.Clock
 	ctx     context.Context
@@ -41,7 +45,8 @@ type Resolver struct {
 type knownName struct {
 	firstAsked time.Time
 	running    *lookup // running is nil between lookups.
-	answered   *lookup // answered is the last lookup that got an answer, or nil.
+	answered   *lookup // answered is the last lookup whose answer is in use, or nil.
+	denial     error   // denial is the newest answer if that is "no such host", and KeepsAddresses has overruled it.
 	preferred  string  // preferred is the IP address that was last passed to Prefer.
 }
 
@@ -64,6 +69,7 @@ type Resolved struct {
 	Addresses []string // Addresses holds at least one IP:PORT, in the order in which to dial them.
 	// IsRemembered is true if the addresses are from an earlier answer of the DNS, and so may be outdated.
 	IsRemembered bool
+	Denial       error // Denial is the DNS's "no such host", if the addresses are remembered in spite of it.
 }
 
 // Resolve returns the addresses for a HOST:PORT. If the DNS has never answered for the name, Resolve waits until
@@ -75,16 +81,12 @@ func (r *Resolver) Resolve(ctx context.Context, address string, firstWait time.D
 	}
 	l, wait := r.join(host, firstWait)
 	clock.Wait(ctx, r.clock, wait, l.done)
-	ips, isRemembered, err := r.bestAnswer(host, l)
+	found, err := r.bestAnswer(host, port, l)
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
 	if err != nil {
 		return Resolved{}, &net.OpError{Op: "dial", Net: "tcp", Err: err}
-	}
-	found := Resolved{IsRemembered: isRemembered}
-	for _, ip := range ips {
-		found.Addresses = append(found.Addresses, net.JoinHostPort(ip, port))
 	}
 	return found, nil
 }
@@ -111,22 +113,46 @@ func (r *Resolver) join(host string, firstWait time.Duration) (*lookup, time.Dur
 
 // bestAnswer returns the newest answer for a name, with the preferred address first. `l` is the lookup for which the
 // caller has waited.
-func (r *Resolver) bestAnswer(host string, l *lookup) (ips []string, isRemembered bool, _ error) {
+func (r *Resolver) bestAnswer(host, port string, l *lookup) (Resolved, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := r.names[host]
 	isRunning := name.running == l
 	switch {
 	case name.answered == nil && isRunning:
-		return nil, false, &net.DNSError{UnwrapErr: os.ErrDeadlineExceeded, Err: "i/o timeout", Name: host, IsTimeout: true}
+		return Resolved{}, &net.DNSError{UnwrapErr: os.ErrDeadlineExceeded, Err: "i/o timeout", Name: host, IsTimeout: true}
 	case name.answered == nil:
-		return nil, false, l.err
+		return Resolved{}, l.err
 	}
-	ips = name.answered.ips
+	ips := name.answered.ips
 	if at := slices.Index(ips, name.preferred); at > 0 {
 		ips = slices.Concat(ips[at:at+1], ips[:at], ips[at+1:])
 	}
-	return ips, isRunning || !l.isAnswer(), name.answered.err
+	found := Resolved{IsRemembered: isRunning || l.err != nil, Denial: name.denial}
+	for _, ip := range ips {
+		found.Addresses = append(found.Addresses, net.JoinHostPort(ip, port))
+	}
+	return found, name.answered.err
+}
+
+// noteLocked records the result of a lookup that has ended.
+func (r *Resolver) noteLocked(name *knownName, l *lookup) {
+	switch {
+	case !l.isAnswer():
+	case l.err != nil && r.KeepsAddresses && name.answered != nil && name.answered.err == nil:
+		name.denial = l.err
+	default:
+		name.answered, name.denial = l, nil
+	}
+}
+
+// IsDenied reports whether the addresses of a HOST:PORT are kept although the DNS has last answered "no such host".
+func (r *Resolver) IsDenied(address string) bool {
+	host, _, _ := net.SplitHostPort(address) // A malformed address has no entry.
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	name := r.names[host]
+	return name != nil && name.denial != nil
 }
 
 // Prefer notes that `dialed`, one of the addresses that Resolve returned for `address`, has worked. It comes first

@@ -31,9 +31,7 @@ func (r *Resolver) startLocked(host string, name *knownName) *lookup {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		l.ips, l.err, name.running = ips, err, nil
-		if l.isAnswer() {
-			name.answered = l
-		}
+		r.noteLocked(name, l)
 		close(l.done)
 	})
 	return l
