@@ -21,9 +21,7 @@ func (e proofError) Error() string { return "authenticate: " + e.error.Error() }
 func (e proofError) Unwrap() error { return e.error }
 
 // dial connects to each IP address of a HOST:PORT in turn, until `use` accepts a connection, and returns that IP:PORT.
-// The error is a refusal only if every address has refused. Otherwise an error of `use` is preferred, because it
-// says more.
-func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) error) (_ string, failure error) {
+func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) error) (string, error) {
 	found, err := p.resolver.Resolve(ctx, address, firstLookupWait)
 	if err != nil {
 		return "", err
@@ -32,11 +30,7 @@ func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) err
 	if dialed != "" {
 		return dialed, nil
 	}
-	for _, err := range failures {
-		if _, isOpened := errors.AsType[proofError](err); failure == nil || isOpened || vnet.IsRefused(failure) {
-			failure = err
-		}
-	}
+	failure := failureOf(failures, found.FirstHasWorked)
 	if found.Denial != nil {
 		return "", fmt.Errorf("%w (%w: %w)", failure, errRemembered, found.Denial)
 	}
@@ -44,6 +38,28 @@ func (p *Peers) dial(ctx context.Context, address string, use func(net.Conn) err
 		return "", fmt.Errorf("%w (%w)", failure, errRemembered)
 	}
 	return "", failure
+}
+
+// failureOf chooses the error of a dial from those of its addresses. A refusal is evidence of the broker's death, so it
+// is chosen in only two cases:
+//
+//   - Every address has refused.
+//   - The first address is the one that last worked, it has refused, and the others have refused or have no route.
+//
+// Otherwise a failed proof is preferred, because it says most.
+func failureOf(failures []error, firstHasWorked bool) (chosen error) {
+	skipsNoRoute := firstHasWorked && vnet.IsRefused(failures[0])
+	for _, err := range failures {
+		_, isOpened := errors.AsType[proofError](err)
+		switch {
+		case isOpened:
+			return err
+		case skipsNoRoute && vnet.HasNoRoute(err):
+		case chosen == nil, vnet.IsRefused(chosen) && !vnet.IsRefused(err):
+			chosen = err
+		}
+	}
+	return chosen
 }
 
 // dialProven opens a connection to the link's broker at a HOST:PORT, and proves both ends of it.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -132,15 +134,56 @@ func TestDial_TriesEveryAddressAndThenPrefersTheProvenOne(t *testing.T) {
 	})
 }
 
-func TestRefused_OnlyIfEveryAddressRefuses(t *testing.T) {
+// The name has up to three addresses, each of which refuses (r), has no route (n), is silent (s), or leads to the
+// broker (b) or to another one (o). One of them, or none, is the address that last worked.
+func TestRefused_EveryCombinationOfAddresses(t *testing.T) {
+	hosts := map[rune]string{'r': "refusing", 'n': vnet.NoRoute, 's': "silent", 'b': "b2", 'o': "b3"}
+	// These are the only deaths. The address that last worked is in upper case.
+	deaths := strings.Fields("r R rr Rr rR Rn nR rrr Rrr rRr rrR Rnn nRn nnR Rrn Rnr rRn nRr rnR nrR")
+	combinations := []string{""}
+	for i := 0; len(combinations[i]) < 3; i++ {
+		for _, outcome := range "rnsbo" {
+			combinations = append(combinations, combinations[i]+string(outcome))
+		}
+	}
 	withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
-		for addresses, want := range map[[2]string]bool{
-			{"refusing", "closed"}: true, {"refusing", "old"}: false, {"refusing", "silent"}: false, {"silent", "refusing"}: false,
-		} {
-			network.SetName("two", addresses[:]...)
-			if got, err := a.peers.Refused(2); got != want {
-				t.Errorf("Refused at %v = %v (%v), want %v", addresses, got, err, want)
+		for _, outcomes := range combinations[1:] {
+			addresses := []string{"ip0", "ip1", "ip2"}[:len(outcomes)]
+			for worked := -1; worked < len(outcomes); worked++ {
+				name, last := outcomes, "old"
+				if worked >= 0 {
+					name, last = outcomes[:worked]+strings.ToUpper(outcomes[worked:worked+1])+outcomes[worked+1:], addresses[worked]
+				}
+				network.SetAddress(last, "b2")
+				network.SetName("two", last)
+				if err := a.peers.Handshake(2); err != nil {
+					t.Fatal(err)
+				}
+				network.SetName("two", addresses...)
+				for i, outcome := range outcomes {
+					network.SetAddress(addresses[i], hosts[outcome])
+				}
+				want := slices.Contains(deaths, name)
+				if got, err := a.peers.Refused(2); got != want {
+					t.Errorf("%s: Refused = %v (%v), want %v", name, got, err, want)
+				}
+				err := a.peers.Handshake(2)
+				if isReached := strings.Contains(outcomes, "b"); vnet.IsRefused(err) != want || (err == nil) != isReached {
+					t.Errorf("%s: a link's dial ends with %v, want a refusal: %v, a connection: %v", name, err, want, isReached)
+				}
 			}
+		}
+	})
+}
+
+func TestRefused_SeesADeathBesideAnAddressWithoutARoute(t *testing.T) {
+	withNames(t, func(t *testing.T, network *vnet.Mem, a *node) {
+		network.SetName("two", vnet.NoRoute, "old")
+		mustReach(t, a)
+		network.Kill("b2")
+		<-time.After(time.Second)
+		if !sawDeath(a) {
+			t.Errorf("the losses are %+v, want a death", a.losses())
 		}
 	})
 }

@@ -212,7 +212,7 @@ func (p *Peers) client(k linkKey) *Client {
 	return &Client{l}
 }
 
-// Refused connects to the broker anew and reports whether nobody listens at any of its addresses. It waits for the
+// Refused connects to the broker anew and reports whether it refuses, as failureOf defines that. It waits for the
 // network, a second at most for the lookup and for each address. The error is any other failure, or a refusal at an
 // address that may be outdated.
 func (p *Peers) Refused(broker kafka.BrokerID) (bool, error) {

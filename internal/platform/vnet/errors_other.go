@@ -8,3 +8,5 @@ const (
 	systemRefused = syscall.ECONNREFUSED
 	systemReset   = syscall.ECONNRESET
 )
+
+var systemNoRoute = []error{syscall.ENETUNREACH, syscall.EHOSTUNREACH, syscall.EADDRNOTAVAIL, syscall.EAFNOSUPPORT}

@@ -7,3 +7,5 @@ const (
 	systemRefused = windows.WSAECONNREFUSED
 	systemReset   = windows.WSAECONNRESET
 )
+
+var systemNoRoute = []error{windows.WSAENETUNREACH, windows.WSAEHOSTUNREACH, windows.WSAEADDRNOTAVAIL, windows.WSAEAFNOSUPPORT}

@@ -20,6 +20,9 @@ import (
 // for a network of several.
 const DefaultHost = "127.0.0.1"
 
+// NoRoute is a host to which every dial fails at once, as to an IPv6 address on a network without IPv6.
+const NoRoute = "no-route"
+
 // backlogSize is how many connections wait for Accept before further dials wait.
 const backlogSize = 128
 
@@ -200,6 +203,9 @@ func (m *Mem) dial(host, address string, timeout time.Duration) (net.Conn, error
 		return fail(err)
 	}
 	target := Addr{m.hostAt(addresses[0], host), port}
+	if target.Host == NoRoute {
+		return fail(os.NewSyscallError("connect", systemNoRoute[0]))
+	}
 	for {
 		there, roundTrip, changed := m.reach(host, target)
 		if !there {

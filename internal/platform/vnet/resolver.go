@@ -68,8 +68,9 @@ func (l *lookup) isAnswer() bool {
 type Resolved struct {
 	Addresses []string // Addresses holds at least one IP:PORT, in the order in which to dial them.
 	// IsRemembered is true if the addresses are from an earlier answer of the DNS, and so may be outdated.
-	IsRemembered bool
-	Denial       error // Denial is the DNS's "no such host", if the addresses are remembered in spite of it.
+	IsRemembered   bool
+	FirstHasWorked bool  // FirstHasWorked is true if the first address is the one that was last passed to Prefer.
+	Denial         error // Denial is the DNS's "no such host", if the addresses are remembered in spite of it.
 }
 
 // Resolve returns the addresses for a HOST:PORT. If the DNS has never answered for the name, Resolve waits until
@@ -125,10 +126,11 @@ func (r *Resolver) bestAnswer(host, port string, l *lookup) (Resolved, error) {
 		return Resolved{}, l.err
 	}
 	ips := name.answered.ips
-	if at := slices.Index(ips, name.preferred); at > 0 {
+	at := slices.Index(ips, name.preferred)
+	if at > 0 {
 		ips = slices.Concat(ips[at:at+1], ips[:at], ips[at+1:])
 	}
-	found := Resolved{IsRemembered: isRunning || l.err != nil, Denial: name.denial}
+	found := Resolved{IsRemembered: isRunning || l.err != nil, FirstHasWorked: at >= 0, Denial: name.denial}
 	for _, ip := range ips {
 		found.Addresses = append(found.Addresses, net.JoinHostPort(ip, port))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -43,6 +44,12 @@ func (TCP) Lookup(ctx context.Context, name string) ([]string, error) {
 // which only the machine at that address can say.
 func IsRefused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, systemRefused)
+}
+
+// HasNoRoute reports whether a dial failed because the address cannot be reached from here at all: there is no route to
+// it, or this machine has no address of its family.
+func HasNoRoute(err error) bool {
+	return slices.ContainsFunc(systemNoRoute, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // IsReset reports whether the other side, or something on the way, cut the connection.

@@ -59,3 +59,19 @@ func TestDNS_WritesSurviveDeniedNamesAndTheDeathOfAnyBroker(t *testing.T) {
 		})
 	}
 }
+
+func TestDNS_AnAddressWithoutARouteDoesNotSlowAFailover(t *testing.T) {
+	prepare := func(f *brokertest.Cluster) {
+		enterNames(f, vnet.NoRoute)
+		f.Settings = append(f.Settings, brokertest.Setting("broker.session.timeout.ms", "15000"))
+	}
+	meshOf(t, 3, prepare, func(m *mesh) {
+		active, rest := m.controller()
+		rest[0].Kill(1)
+		<-time.After(2 * time.Second)
+		if leader := m.leaderAt(active, "orders", int32(rest[0].ID)-1); leader == rest[0] {
+			m.T.Errorf("broker %d still leads 2 s after its death, want another leader", leader.ID)
+		}
+		m.mustWrite(active)
+	})
+}
