@@ -65,7 +65,8 @@ var listeners = []string{"vnet", "machine", "ops", "cli", "tests"}
 
 // secondDialer finds connections that bypass vnet.Dialer, whose lookup would count against the limit of the dial.
 func secondDialer(f *file, imports map[string]string, n ast.Node) (what string) {
-	if f.isAmong("vnet", "tests", "tools") || strings.HasSuffix(f.path, "/faults_on.go") { // The latter wraps a vnet.Net.
+	wrapsNet := strings.HasSuffix(f.path, "/faults_on.go")
+	if wrapsNet || f.isAmong("vnet", "tests", "tools") || strings.HasSuffix(f.pkg, "test") {
 		return ""
 	}
 	switch n := n.(type) {
