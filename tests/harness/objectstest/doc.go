@@ -1,7 +1,7 @@
 // Package objectstest has the conformance tests for implementations of objects.Store, and helpers that keep tests
-// from contacting any server except their own. Entra is a mock of Azure's login service.
+// from contacting any server except their own. Entra and S3 are mocks of Azure's login service and of a bucket.
 //
-// The package contains no store, and injects no faults, because faults differ between kinds of stores.
+// The package injects no faults, because faults differ between kinds of stores.
 //
 // # Invariants
 //

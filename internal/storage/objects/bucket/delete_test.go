@@ -38,7 +38,7 @@ func TestDeleteAll_ALockedObjectKeepsNoOther(t *testing.T) {
 	for _, code := range []string{"AccessDenied", "InternalError"} {
 		inWorld(t, func(t *testing.T, w *world) {
 			names := w.filled(1500)
-			w.locked = map[string]string{"prod/" + names[3]: code}
+			w.bucket.Locked = map[string]string{"prod/" + names[3]: code}
 			gone, err := w.open().DeleteAll(t.Context(), objectstest.Permit(t), names)
 			if fails(t, err, objects.Denied, names[3]); gone != 1499 || len(w.objects) != 1 {
 				t.Errorf("with %s, %d are gone and %d left", code, gone, len(w.objects))
@@ -57,7 +57,7 @@ func TestDeleteAll_WithoutBatches(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {
 				names, began := w.filled(160), time.Now()
-				w.locked = map[string]string{"prod/" + names[0]: "AccessDenied"}
+				w.bucket.Locked = map[string]string{"prod/" + names[0]: "AccessDenied"}
 				w.fail(len(names), func(p http.ResponseWriter, q *http.Request) {
 					time.Sleep(time.Second)
 					w.answer(p, q)

@@ -2,13 +2,8 @@ package bucket
 
 import (
 	"bytes"
-	"crypto/md5"
-	"encoding/base64"
-	"encoding/xml"
 	"fmt"
-	"html"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,10 +35,10 @@ type world struct {
 	disk     *vfs.Mem
 	own      []string
 	settings config.Store
-	locked   map[string]string // undeletable keys, and their error codes in a batch delete
+	bucket   *objectstest.S3
+	objects  map[string][]byte // the objects of the bucket
 
 	mu       sync.Mutex
-	objects  map[string][]byte
 	requests []*http.Request
 	faults   []http.HandlerFunc // each handles one request instead of the mock
 }
@@ -55,6 +50,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 		w := &world{t: t, net: vnet.NewMem(clock.Real{}, 1), disk: vfs.NewMem(1), objects: map[string][]byte{},
 			settings: config.Store{URL: "s3://backups/prod", Bucket: "backups", Prefix: "prod", Endpoint: "http://" + storeHost,
 				PathStyle: true, AccessKey: accessKey, SecretKey: secretKey}}
+		w.bucket = &objectstest.S3{Host: storeHost, PageSize: pageSize, Objects: w.objects}
 		w.serve(storeHost+":80", &http.Server{Handler: w})
 		test(t, w)
 	})
@@ -122,89 +118,7 @@ func (w *world) ServeHTTP(p http.ResponseWriter, q *http.Request) {
 	answer(p, q)
 }
 
-func (w *world) answer(p http.ResponseWriter, q *http.Request) {
-	bucket, key, _ := strings.Cut(q.URL.Path[1:], "/")
-	if name, isHost := strings.CutSuffix(q.Host, "."+storeHost); isHost {
-		bucket, key = name, q.URL.Path[1:]
-	}
-	body, _ := io.ReadAll(q.Body) // the body is in memory, so this cannot fail
-	sum := md5.Sum(body)
-	w.mu.Lock()
-	content, has := w.objects[key]
-	w.mu.Unlock()
-	switch {
-	case bucket != "backups":
-		refuse(404, "NoSuchBucket", "")(p, q)
-	case (q.Method == http.MethodPut || len(body) > 0) &&
-		q.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]):
-		refuse(400, "BadDigest", "")(p, q)
-	case q.Method == http.MethodPut:
-		w.change(func() { w.objects[key] = body })
-		p.Header().Set("ETag", fmt.Sprintf(`"%x"`, sum))
-	case q.Method == http.MethodPost:
-		w.deleteBatch(p, body)
-	case q.Method == http.MethodDelete && w.locked[key] != "":
-		refuse(403, "AccessDenied", "")(p, q)
-	case q.Method == http.MethodDelete:
-		w.change(func() { delete(w.objects, key) })
-		p.WriteHeader(http.StatusNoContent)
-	case key == "":
-		w.change(func() { w.listPage(p, q, slices.Sorted(maps.Keys(w.objects))) })
-	case !has:
-		refuse(404, "NoSuchKey", "")(p, q)
-	case len(content) == 0:
-		refuse(416, "InvalidRange", "")(p, q)
-	default:
-		http.ServeContent(p, q, "", time.Time{}, bytes.NewReader(content))
-	}
-}
-
-func (w *world) deleteBatch(p http.ResponseWriter, body []byte) {
-	var batch struct {
-		Keys []string `xml:"Object>Key"`
-	}
-	if xml.Unmarshal(body, &batch) != nil || len(batch.Keys) > 1000 {
-		refuse(400, "MalformedXML", "")(p, nil)
-		return
-	}
-	fmt.Fprint(p, "<DeleteResult>")
-	for _, key := range batch.Keys {
-		if code := w.locked[key]; code != "" {
-			fmt.Fprintf(p, "<Error><Key>%s</Key><Code>%s</Code></Error>", html.EscapeString(key), code)
-			continue
-		}
-		w.change(func() { delete(w.objects, key) })
-		fmt.Fprintf(p, "<Deleted><Key>%s</Key></Deleted>", html.EscapeString(key))
-	}
-	fmt.Fprint(p, "</DeleteResult>")
-}
-
-func (w *world) change(f func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	f()
-}
-
-// listPage writes one page of a listing. It pages by keys, so the same directory can appear on two pages.
-func (w *world) listPage(p http.ResponseWriter, q *http.Request, keys []string) {
-	query := q.URL.Query()
-	keys = slices.DeleteFunc(keys, func(key string) bool {
-		return !strings.HasPrefix(key, query.Get("prefix")) || key <= query.Get("continuation-token")
-	})
-	fmt.Fprintf(p, "<ListBucketResult><IsTruncated>%t</IsTruncated>", len(keys) > pageSize)
-	if len(keys) > pageSize {
-		keys = keys[:pageSize]
-		fmt.Fprintf(p, "<NextContinuationToken>%s</NextContinuationToken>", keys[pageSize-1])
-	}
-	for _, key := range keys {
-		if dir, _, isDir := strings.Cut(key[len(query.Get("prefix")):], "/"); isDir && query.Get("delimiter") == "/" {
-			fmt.Fprintf(p, "<CommonPrefixes><Prefix>%s%s/</Prefix></CommonPrefixes>", query.Get("prefix"), dir)
-		} else {
-			fmt.Fprintf(p, "<Contents><Key>%s</Key><Size>%d</Size></Contents>", key, len(w.objects[key]))
-		}
-	}
-	fmt.Fprint(p, "</ListBucketResult>")
-}
+func (w *world) answer(p http.ResponseWriter, q *http.Request) { w.bucket.ServeHTTP(p, q) }
 
 func refuse(status int, code, message string, headers ...string) http.HandlerFunc {
 	return reply(status, fmt.Sprintf("<Error><Code>%s</Code><Message>%s</Message></Error>", code, message), headers...)
