@@ -99,7 +99,7 @@ func (c *localCheck) replica(p *partition.Partition) (erasure.Replica, error) {
 			r.Compaction.LastTombstone = last
 		}
 		if from < w.End && (from != last || w.End > last+1) {
-			expires := w.Since + min(kafka.Timestamp(config.DeleteRetention.Milliseconds()), compaction.Never-w.Since)
+			expires := w.Since + min(kafka.Timestamp(config.DeleteRetentionMs), compaction.Never-w.Since)
 			r.Compaction.Tombstones = append(r.Compaction.Tombstones, erasure.Tombstones{From: from, Expires: expires})
 		}
 	}

@@ -37,7 +37,7 @@ func (a *API) callErasure(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 		})
 	}
 	if err := controller.ValidateTopicName(call.Topic); err != nil {
-		return respond(r, noReport(kafka.ErrInvalidTopic, reasonOf(err))), nil
+		return respond(r, noReport(kafka.ErrInvalidTopicException, reasonOf(err))), nil
 	}
 	if err := a.require(conn, wire.KeyDeleteRecords, "Topics", call.Topic); err != nil {
 		return respond(r, noReport(codeOf(err), reasonOf(err))), nil
