@@ -113,7 +113,7 @@ func (d *Dir) runCheckpoint() {
 			}
 			continue
 		case done := <-d.wiper.jobs:
-			done <- d.wiper.overwrite()
+			done <- d.wiper.wipeRounds()
 			continue
 		case <-t.C():
 			all = true

@@ -185,12 +185,12 @@ func (w *wiper) barrier() error {
 
 // wipe takes the marked removals out of the journal.
 func (w *wiper) wipe() error {
-	overwrite := func() error { return w.d.ask(context.Background(), w.jobs) }
+	wipeRounds := func() error { return w.d.ask(context.Background(), w.jobs) }
 	if w.d.o.Stepped {
-		overwrite = w.overwrite
+		wipeRounds = w.wipeRounds
 	}
 	// The barrier is for blocks that were not zeroed because a round is being written to them.
-	if err := cmp.Or(overwrite(), w.barrier()); err != nil {
+	if err := cmp.Or(wipeRounds(), w.barrier()); err != nil {
 		return fmt.Errorf("wipe the journal: %w", err)
 	}
 	w.mu.Lock()
@@ -199,9 +199,9 @@ func (w *wiper) wipe() error {
 	return nil
 }
 
-// overwrite releases and zeroes the rounds up to upTo. If some cannot be released, it still zeroes the others. It runs on
+// wipeRounds releases and zeroes the rounds up to upTo. If some cannot be released, it still zeroes the others. It runs on
 // the checkpoint goroutine.
-func (w *wiper) overwrite() error {
+func (w *wiper) wipeRounds() error {
 	d := w.d
 	before := d.journal.Usage()
 	isHeld := func() bool { return d.journal.Usage().Oldest <= w.upTo }
@@ -213,7 +213,7 @@ func (w *wiper) overwrite() error {
 	if err := d.Err(); err != nil {
 		return err
 	}
-	switch err := w.zero(w.yield); {
+	switch err := w.overwrite(w.yield); {
 	case err != nil:
 		return err
 	case !ok:
@@ -239,7 +239,7 @@ func (w *wiper) yield() error {
 	return w.d.ctx.Err()
 }
 
-func (w *wiper) zero(between func() error) error {
+func (w *wiper) overwrite(between func() error) error {
 	for at := int64(0); ; {
 		next, done, err := w.d.journal.Erase(at, w.upTo)
 		switch {
@@ -268,7 +268,7 @@ func (w *wiper) finish() error {
 		return fmt.Errorf("wipe the journal: %w", err)
 	}
 	// if the disk is full, the next start tries again
-	if err := w.zero(func() error { return nil }); !errors.Is(err, vfs.ErrNoSpace) {
+	if err := w.overwrite(func() error { return nil }); !errors.Is(err, vfs.ErrNoSpace) {
 		return err
 	}
 	return nil
