@@ -70,7 +70,7 @@ var kindsWithoutFixture = map[string]string{
 		"broken-links balance-spending",
 	"they only change or end a record of another kind": "partition-change remove-topic remove-broker remove-access-rule " +
 		"remove-credential empty-incident",
-	"they record what an operator has read":                "acceptance",
+	"they record what an operator has read or asked":       "acceptance cut-off",
 	"they are the state of a copy, which the test makes":   "link remove-link mirror omission loss-ranges restore",
 	"they describe the objects in the cluster's own store": "remove-point retired walk flaw remove-flaw",
 	"only older brokers write them":                        "group.keyOffsetOld",

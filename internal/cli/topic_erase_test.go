@@ -1,0 +1,50 @@
+package cli_test
+
+import (
+	"encoding/json"
+	"strconv"
+	"testing"
+
+	"holdfast/internal/copying/erasure"
+)
+
+func TestTopicErase(t *testing.T) {
+	t.Parallel()
+	addr := broker(t)
+	at := func(input string, args ...string) result { return hf(t, input, append(args, "-b", addr)...) }
+	at("", "topic", "create", "people", "-p", "1", "--set", "cleanup.policy=compact").want(t, 0)
+	at("ann street\nbob road\n", "produce", "people", "-f", `%k %v\n`).want(t, 0)
+	at("bob lane\n", "produce", "people", "-f", `%k %v\n`).want(t, 0)
+	at("", "topic", "erase", "people", "--check").want(t, 10, "replica: compaction has not reached the cut-off", "partition 0 on broker")
+	var first erasure.Report
+	if err := json.Unmarshal([]byte(at("", "topic", "erase", "people", "-O", "json").want(t, 0).out), &first); err != nil {
+		t.Fatal(err)
+	}
+
+	at("ann\n", "produce", "people", "-f", `%k\n`, "-Z").want(t, 0)
+	for _, cutOff := range []string{erasure.FormatCutOff(first.CutOff), strconv.FormatInt(int64(first.CutOff), 10)} {
+		at("", "topic", "erase", "people", "--check", "--cut-off", cutOff).want(t, 0, "Nothing is left", "cannot see: other clusters")
+	}
+	at("", "topic", "erase", "people", "--check", "--cut-off", "2200-01-01").want(t, 10, "compaction has not reached")
+	at("", "topic", "erase", "people").want(t, 10, "last-tombstone", `"ann"`, "Write a record with another key to partition 0")
+	at("cy way\n", "produce", "people", "-f", `%k %v\n`).want(t, 0)
+	at("", "topic", "erase", "people").want(t, 10, "tombstones keep their keys for delete.retention.ms", "until     about")
+
+	at("", "topic", "create", "orders", "-p", "1").want(t, 0)
+	at("1\n2\n3\n", "produce", "orders").want(t, 0)
+	at("", "topic", "trim", "orders", "-o", "1", "--yes").want(t, 0)
+	at("", "topic", "erase", "orders").want(t, 10, "trimmed-records", "topic trim orders -p 0 -o 3")
+	at("4\n", "produce", "orders").want(t, 0)
+	at("", "topic", "trim", "orders", "-o", "3", "--yes").want(t, 0)
+	at("", "topic", "erase", "orders").want(t, 10, "1 place can", "deleted-files")
+	at("", "consume", "orders", "-o", "start", "-n", "1").want(t, 0, "4")
+
+	at("", "topic", "erase", "order").want(t, 0, "No topic is called order now")
+	at("", "topic", "erase", "order*").want(t, 1, "has a character other than")
+	at("", "topic", "erase", "orders", "--cut-off", "soon").want(t, 2, "--cut-off")
+}
+
+func TestTopicErase_OtherBrokers(t *testing.T) {
+	_, addr := fake(t, "t")
+	hf(t, "", "topic", "erase", "t", "-b", addr).want(t, 1, "does not know erasures")
+}
