@@ -125,7 +125,7 @@ var (
 		Remedy: "In the last case, check the controller's mount and `archive.url`."})
 	BackupExpiryBlocked = backups.declare(Kind{Code: "backup-expiry-blocked", Severity: Warning,
 		Cause: "kept", Lines: []string{"no restore point expires"},
-		Meaning: "Nothing [expires](archive.md#history-and-erasure) while a loss awaits `loss accept`, while deletion is paused, or " +
+		Meaning: "Nothing [expires](archive.md#history) while a loss awaits `loss accept`, while deletion is paused, or " +
 			"until a newer point is complete and verified.",
 		Remedy: "Repair the cause that the line gives."})
 	RestoreEvictionBlocked = backups.declare(Kind{Code: "restore-eviction-blocked", Severity: Warning,
