@@ -71,8 +71,12 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
 }
 
-// read is get for bytes that `validate` checks. It reports the object as Corrupt only if it fails again after the store
-// has been seen to work, because a gateway may answer every request with a web page and the status 200.
+// corruptRereads is how often an invalid object is read again. If a gateway sends its page for a random share of the
+// requests, at most one intact object in 100,000 passes as corrupt.
+const corruptRereads = 8
+
+// read is get for bytes that `validate` checks. It reports the object as Corrupt only if it keeps failing while the store
+// is seen to work, because a gateway may answer with a web page and the status 200.
 func (a Archive) read(ctx context.Context, name string, from, most int, validate func(content []byte) error) error {
 	attempt := func() error {
 		content, err := a.get(ctx, name, from, most)
@@ -84,14 +88,25 @@ func (a Archive) read(ctx context.Context, name string, from, most int, validate
 		}
 		return nil
 	}
-	if err := attempt(); objects.CauseOf(err) != objects.Corrupt {
-		return err
+	err := attempt()
+	var hadMarker bool
+	for i := 0; i < corruptRereads && objects.CauseOf(err) == objects.Corrupt; i++ {
+		_, markerErr := a.readMarker(ctx)
+		hasMarker := markerErr == nil
+		if !hasMarker {
+			_, markerErr = a.Marker(ctx) // With the cause NoMarker, the store has listed the archive's restore points.
+		}
+		switch {
+		case markerErr != nil && objects.CauseOf(markerErr) != objects.NoMarker:
+			return markerErr
+		case hasMarker != (markerErr == nil), i > 0 && hasMarker != hadMarker:
+			return objects.Errorf(objects.Failed, "cannot read %s: the store returns %s intact only at times; check its gateways",
+				a.path(name), objects.Marker)
+		}
+		hadMarker = hasMarker
+		err = attempt()
 	}
-	// With the cause NoMarker, the marker is lost, but the store has listed the archive's restore points.
-	if _, err := a.Marker(ctx); err != nil && objects.CauseOf(err) != objects.NoMarker {
-		return err
-	}
-	return attempt()
+	return err
 }
 
 // names returns the names of the objects in a directory of the archive, without subdirectories.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
+	"math/rand/v2"
 	"testing"
 
 	"holdfast/internal/cluster/meta"
@@ -16,11 +18,14 @@ import (
 type gateway struct {
 	objects.Store
 	from, to, calls int
+	// If random is set, only the given share of those calls gets the page.
+	random *rand.Rand
+	share  float64
 }
 
 func (g *gateway) sendsPage() bool {
 	g.calls++
-	return g.from < g.calls && g.calls <= g.to
+	return g.from < g.calls && g.calls <= g.to && (g.random == nil || g.random.Float64() < g.share)
 }
 
 func (g *gateway) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
@@ -78,6 +83,18 @@ func TestMaintenancePageIsNoDamage(t *testing.T) {
 				if cause := objects.CauseOf(err); err != nil && cause != objects.Failed {
 					t.Fatalf("%s with a page for the calls %d to %d: got the cause %s (%v), want failed or none", name, from, to, cause, err)
 				}
+			}
+		}
+	}
+}
+
+func TestIntermittentMaintenancePageIsNoDamage(t *testing.T) {
+	s := newSample(t)
+	for _, share := range []float64{0.1, 0.3, 0.5, 0.7, 0.9} {
+		s.Store = &gateway{Store: s.mem, to: math.MaxInt, random: rand.New(rand.NewPCG(1, 2)), share: share}
+		for i := range 1000 {
+			if _, err := s.read(1); archivestore.IsDamage(err) {
+				t.Fatalf("read %d with a page for %v of the calls: got %v, want no damage", i, share, err)
 			}
 		}
 	}

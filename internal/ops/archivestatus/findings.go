@@ -23,7 +23,7 @@ var fixes = map[objects.Cause]string{
 	objects.NoMarker: "Run `holdfast archive init` on the archive's owner, and stop whatever deletes in the store, such as a " +
 		"lifecycle rule. Restores need no marker.",
 	objects.Denied:      "Correct the keys, or let the brokers put, get, list and delete there. `holdfast archive check` tries it.",
-	objects.Unreachable: "Start the store, or correct its endpoint in the settings and the network. It is tried again by itself.",
+	objects.Unreachable: "Start the store or the issuer of its keys, or correct the endpoint and the network. It is tried again by itself.",
 	objects.Hangs:       "Check the store's server and the network, or mount it again. It is tried again by itself.",
 	objects.Throttled:   "It is tried again by itself. If this lasts, raise the store's limits or archive.interval.ms.",
 	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
