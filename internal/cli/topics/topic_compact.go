@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,6 +41,8 @@ again in the background. Older restore points keep those records until they expi
 type topicCompact struct {
 	partitions     []int32
 	dryRun, noWait bool
+	// skipsTransactions ends the wait for a replica whose compaction waits for an open transaction.
+	skipsTransactions bool
 }
 
 func (a *App) topicCompactCommand() *cobra.Command {
@@ -106,7 +109,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 				r.Detail += "; those younger than min.compaction.lag.ms stay for now"
 			}
 		} else {
-			r.Result, r.Detail, err = a.compactTopic(ctx, details[name], !o.noWait)
+			r.Result, r.Detail, err = a.compactTopic(ctx, details[name], o)
 		}
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
@@ -144,9 +147,9 @@ type pausedError struct{ *compaction.Pause }
 
 func (e *pausedError) Error() string { return display.Clean(e.String() + ". " + e.Ending) }
 
-// compactTopic asks the topic's in-sync replicas to compact now and, if `wait` is set, waits until they finish and
+// compactTopic asks the topic's in-sync replicas to compact now and, without o.noWait, waits until they finish and
 // have asked for a new backup upload. Other replicas compact once they have caught up.
-func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (result, detail string, err error) {
+func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, o topicCompact) (result, detail string, err error) {
 	_, ends := plan.OffsetRanges(ctx, a.Client, d)
 	todo := map[plan.Replica]int64{}
 	for _, p := range d.Partitions.Sorted() {
@@ -171,14 +174,16 @@ func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (
 			return "", "", err
 		}
 		clear(ask)
+		var state string
 		for _, r := range reports {
 			switch {
 			case r.Pause != nil:
 				return "", "", &pausedError{r.Pause}
 			case r.Stuck:
 				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, display.Clean(r.State))
+			case r.Busy && o.skipsTransactions && strings.HasSuffix(r.State, compaction.HeldByTransaction):
 			case r.Busy:
-				ask[r.Replica], ran[r.Replica] = 0, true
+				ask[r.Replica], ran[r.Replica], state = 0, true, r.State
 			case r.Broker == d.Partitions[r.Partition].Leader:
 				sum.add(r.Report, todo[r.Replica], ran[r.Replica])
 			}
@@ -188,11 +193,12 @@ func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, wait bool) (
 			return "nothing-to-do", "compaction " + sum.waits, nil
 		case len(ask) == 0:
 			return "compacted", sum.String(), nil
-		case !wait:
+		case o.noWait:
 			return "compacting", fmt.Sprintf("`%s` shows how far it is", shell.Holdfast("topic describe", d.Topic)), nil
 		case !told && a.Streams.Clock.Since(began) > ops.WaitNoticeDelay:
 			told = true
-			a.Talk("%s: waiting for %s; compaction goes on after Ctrl-C", d.Topic, units.Plural(len(ask), "replica"))
+			a.Talk("%s: waiting for %s (%s); compaction goes on after Ctrl-C", d.Topic, units.Plural(len(ask), "replica"),
+				display.Clean(state))
 		}
 		if !clock.Wait(ctx, a.Streams.Clock, pause, nil) {
 			return "", "", errors.Join(ctx.Err(), context.Cause(ctx))

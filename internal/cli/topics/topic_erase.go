@@ -100,7 +100,7 @@ func (a *App) eraseTopic(ctx context.Context, adm *kadm.Client, call erasure.Cal
 func (a *App) compactForErasure(ctx context.Context, adm *kadm.Client, topic string) {
 	d, err := describeOne(ctx, adm, topic)
 	if err == nil {
-		_, _, err = a.compactTopic(ctx, d, true)
+		_, _, err = a.compactTopic(ctx, d, topicCompact{skipsTransactions: true})
 	}
 	if err != nil && ctx.Err() == nil {
 		a.Talk("warning: %s was not compacted: %v", topic, err)
@@ -124,7 +124,9 @@ func (a *App) addLastKeys(ctx context.Context, adm *kadm.Client, r *erasure.Repo
 	defer cancel()
 	routes := leaders.PartitionsOf(d)
 	for i, p := range r.Places {
-		isOf := func(route leaders.Partition) bool { return slices.Contains(p.Partitions, kafka.PartitionIndex(route.Number)) }
+		isOf := func(route leaders.Partition) bool {
+			return slices.Contains(p.Partitions, kafka.PartitionIndex(route.Number))
+		}
 		at := slices.IndexFunc(routes, isOf)
 		if p.Kind != erasure.LastTombstone || at < 0 {
 			continue

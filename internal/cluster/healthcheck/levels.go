@@ -6,7 +6,7 @@ import "holdfast/internal/cluster/meta"
 // any other level.
 func LevelFeatures(level int) []string {
 	if level == int(meta.LevelRelease080) {
-		return []string{"no new feature: it only ends the way back to 0.7.0"}
+		return []string{"erasures that reach the backups: `topic erase` and `topic compact` ask for a new upload"}
 	}
 	return nil
 }

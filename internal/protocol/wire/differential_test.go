@@ -112,6 +112,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterRequest.Backup":  {BackupTag, 0},
 	"DescribeClusterRequest.Signs":   {DropEvidenceTag, 0},
 	"DescribeClusterRequest.Schemas": {SchemasTag, 0},
+	"DescribeClusterRequest.Erasure": {ErasureTag, 0},
 	"DescribeClusterResponse.Report": {100, 0},
 
 	"FetchRequest.TakesPushes":                            {100, 0},

@@ -17,11 +17,14 @@ type Bounds struct {
 // HeldByLag is the reason that Bounds.Limit returns when records are too recent to be compacted.
 const HeldByLag = "min.compaction.lag.ms"
 
+// HeldByTransaction is the reason that Bounds.Limit returns for an open transaction.
+const HeldByTransaction = "a transaction that is open"
+
 // Limit returns the exclusive offset up to which the log may be compacted, and a text for users that names what
 // compaction is waiting for.
 func (m Bounds) Limit() (kafka.Offset, string) {
 	limit, why := m.Active, "the segment that is being written to close"
-	unstable := "a transaction that is open"
+	unstable := HeldByTransaction
 	if m.IsMirror {
 		unstable = "the source to confirm the cleanup.policy of the mirror"
 	}
