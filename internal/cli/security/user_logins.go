@@ -52,7 +52,7 @@ func (l *logins) of(user string) *userLogins {
 	if l.Since.IsZero() {
 		return nil
 	}
-	x := l.byName[user]
+	x := l.byName[userstats.NameOf(user)]
 	return &userLogins{Logins: x, KeepFailing: x.Failing.KeepFailing(), Since: l.Since, IsComplete: len(l.Gaps()) == 0}
 }
 
@@ -89,7 +89,7 @@ func (u *userLogins) cells() []any {
 // is nil. These include the users in the brokers' configuration files, which the list lacks.
 func (a *App) noteLogins(l *logins, only []string) {
 	for _, u := range l.Failing() {
-		if only == nil || slices.Contains(only, u.Name) {
+		if only == nil || slices.ContainsFunc(only, func(name string) bool { return userstats.NameOf(name) == u.Name }) {
 			a.Talk("note: the logins of user %s keep failing: %s", display.Clean(u.Name), display.FailedLogins(u.Failing))
 		}
 	}

@@ -3,6 +3,7 @@
 package userstats
 
 import (
+	"strings"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
@@ -16,6 +17,19 @@ const (
 	// RateWindow is the period over which a byte rate is averaged.
 	RateWindow = 10 * time.Second
 )
+
+// NameOf returns the name under which a user is reported. That is the user's own name, except that a user called
+// Others keeps "User:" in front, and so does a user whose name could be taken for such a result.
+func NameOf(user string) string {
+	rest := user
+	for strings.HasPrefix(rest, "User:") {
+		rest = strings.TrimPrefix(rest, "User:")
+	}
+	if rest == Others {
+		return "User:" + user
+	}
+	return user
+}
 
 // Report is what one broker has counted.
 type Report struct {
@@ -34,7 +48,7 @@ type Report struct {
 
 // User holds the figures of one user, on one broker or on all.
 type User struct {
-	Name string `json:"user"` // Name is the principal without "User:", as in a quota.
+	Name string `json:"user"` // Name is the principal without "User:", as in a quota. See NameOf.
 	Counts
 	// Rate is that of the latest RateWindow, and Peak the highest of any. In a sum of brokers, Peak is an upper bound,
 	// because their peaks need not coincide.

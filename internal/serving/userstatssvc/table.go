@@ -114,11 +114,12 @@ func (t *Table) admit(name string) *entry {
 
 // find returns the user's entry. It adds one if there is room or `makeRoom` succeeds, and otherwise returns that of Others.
 func (t *Table) find(name string, makeRoom func() bool) *entry {
+	name = userstats.NameOf(name)
 	e := t.users[name]
 	switch {
-	case e != nil && name != userstats.Others:
+	case e != nil:
 		return e
-	case e == nil && name != "" && len(name) <= nameMax && (len(t.users) <= userstats.UsersMax || makeRoom()):
+	case name != "" && len(name) <= nameMax && (len(t.users) <= userstats.UsersMax || makeRoom()):
 		e = &entry{}
 		t.users[strings.Clone(name)] = e
 		return e

@@ -110,12 +110,26 @@ func TestTable_FailedLoginsDisplaceNobody(t *testing.T) {
 }
 
 func TestTable_NamesThatGetNoEntry(t *testing.T) {
-	for _, name := range []string{"", userstats.Others, strings.Repeat("n", nameMax+1)} {
+	for _, name := range []string{"", strings.Repeat("n", nameMax+1)} {
 		table, _ := newTable()
 		connect(table, name)
 		if r := table.Report(); len(r.Users) != 1 || r.Users[0].BytesIn != 10 || !r.HasOverflowed {
 			t.Errorf("name %.20q: report = %+v, want its bytes in %s", name, r, userstats.Others)
 		}
+	}
+}
+
+func TestTable_NoUserIsTakenForTheSumOfTheOthers(t *testing.T) {
+	table, _ := newTable()
+	connect(table, "(others)")
+	connect(table, "User:(others)")
+	for name, want := range map[string]int64{"(others)": 0, "User:(others)": 10, "User:User:(others)": 10} {
+		if got := figuresOf(table, name).BytesIn; got != want {
+			t.Errorf("%s has %d bytes, want %d", name, got, want)
+		}
+	}
+	if table.Report().HasOverflowed {
+		t.Error("the table has overflowed, want room for two users")
 	}
 }
 
