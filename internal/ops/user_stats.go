@@ -51,5 +51,9 @@ func sumUserStats(replies []Reply[userstats.Report]) UserStats {
 			reports = append(reports, r.Value)
 		}
 	}
-	return UserStats{Cluster: userstats.Sum(reports, unknown), Brokers: reports}
+	sum := userstats.Sum(reports, unknown)
+	for i := range reports {
+		reports[i].Successes = nil // Only the sum needs them.
+	}
+	return UserStats{Cluster: sum, Brokers: reports}
 }

@@ -1,12 +1,17 @@
 package userstats
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// FailuresKept is how long after its latest failure a series of failed logins ends.
 	FailuresKept = time.Hour
 	// failuresMin is the number of failures from which a user's logins keep failing.
 	failuresMin = 3
+	// successesMax is of how many addresses a broker keeps the latest successful login of one user.
+	successesMax = 32
 )
 
 // Failures is a series of failed logins of one user. Whoever knows the user's name can cause one, so it must never
@@ -40,12 +45,22 @@ func (f Failures) plus(more Failures) Failures {
 	return f
 }
 
+// Success is the latest successful login of a user from one address.
+type Success struct {
+	Address string    `json:"address"`
+	At      time.Time `json:"at"`
+}
+
+func (s Success) resolves(f Failures) bool { return s.Address == f.Address && s.At.After(f.Last) }
+
 // FailureLog follows the failed logins of one user on one broker. The zero value has none.
 type FailureLog struct {
 	series Failures
 	// isResolved is true if the address of the latest failure has logged in since. A login from elsewhere resolves
 	// nothing, because applications share users, and only one of them may have an old password.
 	isResolved bool
+	// successes can resolve the failures on other brokers. It has the oldest first.
+	successes []Success
 }
 
 // Failed records a failed login.
@@ -59,10 +74,20 @@ func (l *FailureLog) Failed(address, listener string, now time.Time) {
 }
 
 // Succeeded records a successful login.
-func (l *FailureLog) Succeeded(address string) {
+func (l *FailureLog) Succeeded(address string, now time.Time) {
 	if address == l.series.Address {
 		l.isResolved = true
 	}
+	l.successes = slices.DeleteFunc(l.successes, func(s Success) bool { return s.Address == address })
+	if len(l.successes) == successesMax {
+		l.successes = slices.Delete(l.successes, 0, 1)
+	}
+	l.successes = append(l.successes, Success{address, now})
+}
+
+// Successes returns the logins that are recent enough to resolve a series of failures.
+func (l *FailureLog) Successes(now time.Time) []Success {
+	return slices.DeleteFunc(slices.Clone(l.successes), func(s Success) bool { return now.Sub(s.At) > FailuresKept })
 }
 
 // Current returns the series of failures, or none if it has ended or is resolved.

@@ -33,6 +33,9 @@ func Sum(reports []Report, unknown []string) Cluster {
 	}
 	for _, r := range reports {
 		for _, u := range r.Users {
+			if hasLoggedInSince(reports, u.Name, u.Failing) {
+				u.Failing = Failures{}
+			}
 			add(u)
 		}
 		add(User{Name: Others, Counts: r.Replaced})
@@ -55,6 +58,13 @@ func Sum(reports []Report, unknown []string) Cluster {
 		return cmp.Or(cmp.Compare(v.BytesIn+v.BytesOut, u.BytesIn+u.BytesOut), cmp.Compare(u.Name, v.Name))
 	})
 	return c
+}
+
+// hasLoggedInSince reports whether the user has logged in at any broker after the failures, from the same address.
+func hasLoggedInSince(reports []Report, user string, f Failures) bool {
+	return slices.ContainsFunc(reports, func(r Report) bool {
+		return slices.ContainsFunc(r.Successes[user], func(s Success) bool { return s.resolves(f) })
+	})
 }
 
 // Gaps returns the reasons why a user's figures may be too low. Without one, a user that is not listed has done nothing.

@@ -44,6 +44,8 @@ type Report struct {
 	HasOverflowed bool `json:"overflowed"`
 	// UnnamedFailures counts the failed logins that named no user with a password.
 	UnnamedFailures int64 `json:"unnamed_failed_logins"`
+	// Successes holds the recent logins by user name, with which Sum resolves the failures on other brokers.
+	Successes map[string][]Success `json:"recent_logins,omitempty"`
 }
 
 // User holds the figures of one user, on one broker or on all.

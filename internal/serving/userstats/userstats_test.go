@@ -1,6 +1,7 @@
 package userstats
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -22,15 +23,29 @@ func TestFailureLog(t *testing.T) {
 	for n := range 3 {
 		l.Failed("10.0.0.7", "SASL", minute(n))
 	}
-	l.Succeeded("10.0.0.8")
+	l.Succeeded("10.0.0.8", minute(3))
 	expect("after a login from another address", minute(3), 3)
-	l.Succeeded("10.0.0.7")
+	l.Succeeded("10.0.0.7", minute(3))
 	expect("after a login from the same address", minute(3), 0)
 	l.Failed("10.0.0.7", "SASL", minute(4))
 	expect("when a second client at that address still fails", minute(64), 4)
 	expect("over an hour later", minute(65), 0)
 	l.Failed("10.0.0.7", "SASL", minute(65))
 	expect("in a new series", minute(65), 1)
+}
+
+func TestFailureLog_KeepsTheLatestLoginsOfAnHour(t *testing.T) {
+	var l FailureLog
+	for n := range 100 {
+		l.Succeeded(fmt.Sprint(n), start)
+		l.Succeeded("steady", minute(1))
+	}
+	if got := len(l.Successes(minute(1))); got != successesMax {
+		t.Errorf("%d logins are kept, want %d", got, successesMax)
+	}
+	if got, want := l.Successes(minute(61)), []Success{{"steady", minute(1)}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("after an hour, the logins are %v, want %v", got, want)
+	}
 }
 
 func TestSum_AddsUpTheBrokers(t *testing.T) {

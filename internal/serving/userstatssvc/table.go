@@ -83,7 +83,7 @@ func (t *Table) LoggedIn(who kafka.Principal, address string) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.admit(name).failures.Succeeded(address)
+	t.admit(name).failures.Succeeded(address, t.clock.Now())
 }
 
 // LoginFailed records a failed login of a user that is known to exist.
@@ -170,11 +170,14 @@ func (t *Table) Report() userstats.Report {
 	t.mu.Lock()
 	now := t.clock.Now()
 	r := userstats.Report{Since: t.since, Users: make([]userstats.User, 0, len(t.users)), Replaced: t.replaced,
-		HasOverflowed: t.hasOverflowed, UnnamedFailures: t.unnamedFailures}
+		HasOverflowed: t.hasOverflowed, UnnamedFailures: t.unnamedFailures, Successes: map[string][]userstats.Success{}}
 	for name, e := range t.users {
 		logins := userstats.Logins{Connections: e.connections, LastLogin: e.lastLogin, FailedLogins: e.failedLogins,
 			Failing: e.failures.Current(now)}
 		r.Users = append(r.Users, userstats.User{Name: name, Counts: e.read(), Rate: e.rate, Peak: e.peak, Logins: logins})
+		if recent := e.failures.Successes(now); len(recent) > 0 {
+			r.Successes[name] = recent
+		}
 	}
 	t.mu.Unlock()
 	slices.SortFunc(r.Users, func(u, v userstats.User) int { return cmp.Compare(u.Name, v.Name) })

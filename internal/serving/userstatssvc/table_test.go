@@ -133,6 +133,30 @@ func TestTable_NoUserIsTakenForTheSumOfTheOthers(t *testing.T) {
 	}
 }
 
+func TestTable_ALaterLoginAtAnotherBrokerResolvesFailures(t *testing.T) {
+	first, now := newTable()
+	second := New(now)
+	expect := func(when string, want int) {
+		t.Helper()
+		sum := userstats.Sum([]userstats.Report{first.Report(), second.Report()}, nil)
+		if got := sum.Failing(); len(got) != want {
+			t.Errorf("%s: failing users = %+v, want %d", when, got, want)
+		}
+	}
+	second.LoggedIn("User:ann", "10.0.0.7")
+	now.Advance(time.Second)
+	for range 3 {
+		first.LoginFailed("ann", "10.0.0.7", "SASL")
+	}
+	expect("with only an earlier login", 1)
+	now.Advance(time.Second)
+	second.LoggedIn("User:ann", "10.0.0.8")
+	second.LoggedIn("User:bob", "10.0.0.7")
+	expect("after logins of another address and another user", 1)
+	second.LoggedIn("User:ann", "10.0.0.7")
+	expect("after a login from the same address", 0)
+}
+
 func TestTable_Rates(t *testing.T) {
 	table, now := newTable()
 	c := &Conn{}
