@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
 )
 
@@ -27,4 +28,34 @@ func TestRefusalAdvice_IsBoundedPrintableAndNoWarning(t *testing.T) {
 			t.Errorf("finding = %+v, want advice without control characters", f)
 		}
 	}
+}
+
+func TestRefusalAdvice_OneUserHidesNoOther(t *testing.T) {
+	var all []drop.Refusal
+	refuse := func(user kafka.Principal, client, group string) {
+		who := drop.Requester{User: user, ClientID: client, Host: "10.0.0.7"}
+		all = append(all, drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: who, Request: "JoinGroup", Group: group}})
+	}
+	for i := range 8 {
+		refuse("User:a-varied", fmt.Sprint("client-", i), fmt.Sprint("group-", i))
+	}
+	for i := range 8 {
+		refuse("User:nobody", "n", fmt.Sprint("group-", i))
+	}
+	refuse("User:pipeline", "real", "billing")
+	wantTexts := func(want ...string) {
+		t.Helper()
+		list := dropadvice.RefusalAdvice(all)
+		if len(list) != len(want) {
+			t.Fatalf("findings = %+v, want %q", list, want)
+		}
+		for i, f := range list {
+			if !strings.Contains(f.Text, want[i]) {
+				t.Errorf("finding %d is %q, want %q in it", i, f.Text, want[i])
+			}
+		}
+	}
+	wantTexts("client-0", "user nobody", "user pipeline", "client-1", "13 more")
+	all = all[8:]
+	wantTexts("user nobody", "user pipeline", "7 more")
 }
