@@ -88,7 +88,8 @@ func abandonedFinding(t *Topic, reports []groupReport) finding.Finding {
 	return kinds[0].With(sum)
 }
 
-// waitCommand adds one group to retention.groups, and leaves the other groups in that list.
+// waitCommand adds one group to retention.groups, and leaves the other groups in that list. An operator can therefore
+// run any of these commands, in any order.
 func waitCommand(t *Topic, group string) string {
 	return shell.Holdfast("topic alter", t.Name).With("--append", "retention.groups="+group).String()
 }

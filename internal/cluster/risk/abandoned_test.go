@@ -22,14 +22,14 @@ func assessReaders(readers []risk.GroupPosition, missed ...risk.Missed) risk.Top
 	})).Topics[0]
 }
 
-func TestAssess_OnlyItsOwnCommandNamesAGroupWithoutMembers(t *testing.T) {
+func TestAssess_EachCommandAddsOnlyItsOwnGroup(t *testing.T) {
 	r := assessReaders([]risk.GroupPosition{nearRetention("billing", true), nearRetention("console", false), nearRetention("search", true)})
 	var got []string
 	for _, f := range slices.Concat(r.Findings, r.Advice) {
 		got = append(got, f.Commands[len(f.Commands)-1])
 	}
-	const shared = "holdfast topic alter t --set retention.groups=old,billing,search"
-	if want := []string{shared, shared, "holdfast topic alter t --append retention.groups=console"}; !slices.Equal(got, want) {
+	const add = "holdfast topic alter t --append retention.groups="
+	if want := []string{add + "billing", add + "search", add + "console"}; !slices.Equal(got, want) {
 		t.Errorf("commands = %q, want %q", got, want)
 	}
 }

@@ -85,8 +85,7 @@ func fitsList(group string) bool {
 }
 
 // suggestedGroups returns retention.groups extended by the groups with members whose unread records are about to
-// expire, as far as the list has room. All findings of a topic suggest the same list, because the last command would
-// otherwise undo the others. A group without members may never read again, and retention would wait for it forever.
+// expire, as far as the list has room. A group without members gets only the room that they leave.
 func suggestedGroups(t *Topic, sorted []GroupPosition) []string {
 	if !t.canWaitForMore() {
 		return nil
@@ -115,7 +114,7 @@ func adjustForGroupRetention(t *Topic, readers []GroupPosition, names []string, 
 			f.Text = "group " + strconv.QuoteToGraphic(group) + " has missed records"
 		case f.Kind == finding.NearRetention && slices.Contains(names, group):
 			f.Fix += ", or have retention wait for the group"
-			f.Commands = append(f.Commands, alterCommand(t.Name, "retention.groups", strings.Join(names, ",")))
+			f.Commands = append(f.Commands, waitCommand(t, group))
 		case f.Kind == finding.NearRetention && hasRoom && fitsList(group):
 			f.Fix += ", or have retention wait for the group if it will return"
 			f.Commands = append(f.Commands, waitCommand(t, group))

@@ -29,8 +29,9 @@ func TestAssess_GroupsThatRetentionWaitsFor(t *testing.T) {
 		waiting     risk.GroupRetention
 		has, hasNot string
 	}{
-		{risk.GroupRetention{Groups: []string{"old"}, Room: 15, MaxMs: -1}, "--set retention.groups=old,a,b]", "retention.groups=old,a]"},
-		{risk.GroupRetention{Groups: []string{"a"}, Room: 15, MaxMs: -1}, "--set retention.groups=a,b]", `group "a"`},
+		{risk.GroupRetention{Groups: []string{"old"}, Room: 15, MaxMs: -1}, "--append retention.groups=a]", "--set retention.groups"},
+		{risk.GroupRetention{Groups: []string{"a"}, Room: 15, MaxMs: -1}, "--append retention.groups=b]", `group "a"`},
+		{risk.GroupRetention{Groups: []string{"old"}, Room: 1, MaxMs: -1}, "--append retention.groups=a]", "retention.groups=b"},
 		{risk.GroupRetention{Groups: []string{"old"}, MaxMs: -1}, "about to delete", "retention.groups"},
 		{risk.GroupRetention{Groups: []string{"a"}, MaxMs: 11 * time.Hour.Milliseconds()}, `stop waiting for group "a"`, `that group "a"`},
 	} {

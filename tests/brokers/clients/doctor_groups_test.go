@@ -233,14 +233,14 @@ func TestDoctor_AShareGroupWithoutMembersGetsItsOwnCommand(t *testing.T) {
 		y.SetTopic("jobs", "retention.bytes", "10")
 		<-time.After(time.Second)
 		_, r := diagnose(fixture.GapClusterOf(y.Cluster, y.Admin))
-		const own, shared = "--append retention.groups=work", "--set retention.groups=work"
+		const own = "--append retention.groups=work"
 		if got := fmt.Sprint(r.Topic("jobs").Advice); !strings.Contains(got, own) {
 			y.T.Errorf("without a member, the advice is %s, want %q", got, own)
 		}
 		y.JoinConsumer("a")
 		_, r = diagnose(fixture.GapClusterOf(y.Cluster, y.Admin))
-		if got := fmt.Sprint(r.Topic("jobs").Findings); !strings.Contains(got, shared) {
-			y.T.Errorf("with a member, the findings are %s, want %q", got, shared)
+		if got := fmt.Sprint(r.Topic("jobs").Findings); !strings.Contains(got, own) {
+			y.T.Errorf("with a member, the findings are %s, want %q", got, own)
 		}
 	})
 }
