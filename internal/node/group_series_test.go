@@ -7,8 +7,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -209,16 +211,48 @@ func TestGroupSeries_AbandonedGroupsHideNoneInUse(t *testing.T) {
 	})
 }
 
+func TestGroupSeries_ACrashedConsumerOutlastsABurstAndANewCoordinator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := startGroupsBroker(t)
+		b.restart()
+		for _, name := range []string{"z-member", "z-job"} {
+			b.commit(name)
+			b.shareHeartbeat(name+"-queue", joins)
+			b.shareHeartbeat(name+"-queue", leaves)
+		}
+		b.join("z-member")()
+		<-time.After(2 * time.Minute)
+		b.commit("z-job")
+		for _, name := range []string{"z-member-queue", "z-job-queue"} {
+			b.shareHeartbeat(name, joins)
+			b.shareHeartbeat(name, leaves)
+		}
+		<-time.After(3 * time.Minute)
+		b.abandon(10_010, 2010)
+		b.restart()
+		scrape := b.get("/metrics")
+		b.wantSeries(scrape, "z-member")
+		b.wantSeries(scrape, "z-job")
+	})
+}
+
 func TestGroupSeries_HealthNamesAGroupInUseThatIsLeftOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startGroupsBroker(t)
 		b.shareHeartbeat("oldest", joins)
 		b.shareHeartbeat("oldest", leaves)
-		<-time.After(time.Second)
+		<-time.After(time.Minute)
+		b.shareHeartbeat("oldest", joins)
+		b.shareHeartbeat("oldest", leaves)
 		if got := b.get("/healthz"); strings.Contains(got, "group metrics") {
 			t.Errorf("below the limit, /healthz has a line about it:\n%s", got)
 		}
 		<-time.After(16 * time.Minute)
+		b.abandon(0, 2000)
+		<-time.After(time.Minute)
+		if got := b.get("/healthz"); strings.Contains(got, "group metrics") {
+			t.Errorf("after a burst of new groups, /healthz has a line about them:\n%s", got)
+		}
 		b.abandon(0, 2000)
 		<-time.After(seriesCheckMaxAge)
 		const want = `leaves out 1 group in use, so no lag alert can fire for "oldest"`
@@ -243,14 +277,19 @@ func (b *groupsBroker) missRecords() {
 }
 
 // BenchmarkScrape_AbandonedGroups measures GET /metrics on a broker with 12 running groups of each type, and with
-// many groups that were abandoned two hours ago. The large case must take at most twice as long as the small one.
+// many groups that were abandoned two hours ago or just now. A large case must take at most twice the CPU time of the
+// small one.
 func BenchmarkScrape_AbandonedGroups(b *testing.B) {
-	for _, haveMissed := range []bool{false, true} {
+	for _, c := range []struct{ isRecent, haveMissed bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		for _, size := range []struct{ consumers, shares int }{{3000, 700}, {30_000, 7000}} {
-			b.Run(fmt.Sprintf("missed=%t/groups=%d/share_groups=%d", haveMissed, size.consumers, size.shares), func(b *testing.B) {
+			name := fmt.Sprintf("recent=%t/missed=%t/groups=%d/share_groups=%d", c.isRecent, c.haveMissed, size.consumers, size.shares)
+			b.Run(name, func(b *testing.B) {
 				broker := startGroupsBroker(b)
+				if c.isRecent {
+					broker.restart()
+				}
 				broker.abandon(size.consumers, size.shares)
-				if haveMissed {
+				if c.haveMissed {
 					broker.missRecords()
 				}
 				broker.restart()
@@ -258,6 +297,13 @@ func BenchmarkScrape_AbandonedGroups(b *testing.B) {
 			})
 		}
 	}
+}
+
+// cpuTime returns the CPU time that the process has used.
+func (b *groupsBroker) cpuTime() time.Duration {
+	var usage syscall.Rusage
+	b.must(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 func (b *groupsBroker) measureScrapes(bench *testing.B) {
@@ -268,10 +314,13 @@ func (b *groupsBroker) measureScrapes(bench *testing.B) {
 		b.shareHeartbeat(fmt.Sprint("running-", i, "-queue"), joins)
 	}
 	b.await("every share-partition has a state", func() bool { return len(b.coord.UninitializedShares()) == 0 })
-	var scrape string
+	scrape := b.get("/metrics")
+	runtime.GC() // The garbage of the setup is no cost of a scrape.
+	before := b.cpuTime()
 	for bench.Loop() {
 		scrape = b.get("/metrics")
 	}
+	bench.ReportMetric(float64(b.cpuTime()-before)/float64(bench.N), "cpu-ns/op")
 	for i := range running {
 		b.wantSeries(scrape, fmt.Sprint("running-", i))
 	}

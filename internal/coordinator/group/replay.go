@@ -259,6 +259,9 @@ func (g *group) keep(tp kafka.TopicPartition, c committed) {
 		g.commits.offsets++
 	}
 	t.partitions[tp.Partition] = c
+	if g.commits.first == 0 || c.at < g.commits.first {
+		g.commits.first = c.at
+	}
 	g.commits.last = max(g.commits.last, c.at)
 	t.isLeft = t.isLeft || c.leftAt.isSet()
 	g.weigh(0, offsetBytes(c))

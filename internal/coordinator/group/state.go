@@ -85,7 +85,8 @@ type group struct {
 // commitTotals sums up a group's committed offsets, so that a scrape need not read them.
 type commitTotals struct {
 	offsets int
-	last    kafka.Timestamp // of the newest commit, by the wall clock
+	first   kafka.Timestamp // of the oldest commit that was made or loaded, by the wall clock; 0 if there is none
+	last    kafka.Timestamp // of the newest commit
 }
 
 // topicOffsets are the offsets of one topic.

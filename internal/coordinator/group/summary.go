@@ -1,6 +1,8 @@
 package group
 
 import (
+	"cmp"
+
 	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/protocol/kafka"
@@ -14,12 +16,15 @@ type Position struct {
 }
 
 // Activity calls `yield` for each consumer group, in no order, until it returns false. It reads no offset, and does
-// not set IsNamed. Every time that it reports is in the log, so a new coordinator reports the same.
+// not set IsNamed. All that it reports is in the log, so a new coordinator reports the same, except that compaction
+// can make FirstAt later.
 func (m *Machine) Activity(yield func(groupseries.Group) bool) {
 	for name, g := range m.groups {
 		_, _, members := g.shown()
 		size := groupseries.Size{Topics: len(g.offsets), Offsets: g.commits.offsets}
-		if !yield(groupseries.Group{Name: name, Members: members, ActiveAt: max(g.since, g.commits.last), Size: size}) {
+		activeAt := max(g.since, g.commits.last)
+		if !yield(groupseries.Group{Name: name, Members: members, ActiveAt: activeAt, FirstAt: cmp.Or(g.commits.first, activeAt),
+			HadMembers: g.protocolType != "", Size: size}) {
 			return
 		}
 	}

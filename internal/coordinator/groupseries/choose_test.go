@@ -61,6 +61,30 @@ func TestChoose_KeepsTheNewestIdleGroups(t *testing.T) {
 	}
 }
 
+func TestChoose_ABurstOfNewGroupsDisplacesNoneThatWasRunning(t *testing.T) {
+	const crashedAt = now - 3*minute
+	one := Size{Topics: 1, Offsets: 1}
+	for name, c := range map[string]struct{ crashed, burst Group }{
+		"commits after a brief member":   {Group{FirstAt: crashedAt, HadMembers: true}, Group{FirstAt: now}},
+		"commits after a lasting job":    {Group{}, Group{FirstAt: now}},
+		"members after a lasting job":    {Group{}, Group{FirstAt: now, HadMembers: true}},
+		"members after a lasting member": {Group{HadMembers: true}, Group{FirstAt: now, HadMembers: true}},
+		"jobs after a lasting member":    {Group{HadMembers: true}, Group{}},
+	} {
+		c.crashed.Name, c.crashed.ActiveAt, c.crashed.Size = "crashed", crashedAt, one
+		groups := []Group{c.crashed}
+		for i := range 101 {
+			c.burst.Name, c.burst.ActiveAt, c.burst.Size = fmt.Sprint(i), now, one
+			groups = append(groups, c.burst)
+		}
+		// A new coordinator has no previous choice.
+		got := Choose(slices.Values(groups), Size{Topics: 100, Offsets: 100}, now, Choice{})
+		if !got.HasPartitions("crashed") {
+			t.Errorf("%s: shown %v, want the crashed group with its partitions", name, names(got.Shown))
+		}
+	}
+}
+
 // Flink and Spark commit without joining their groups.
 func TestChoose_GroupsThatCommitInTurnKeepTheirSeries(t *testing.T) {
 	var groups []Group
@@ -88,7 +112,7 @@ func TestChoose_GroupsThatCommitInTurnKeepTheirSeries(t *testing.T) {
 // Each of four groups takes every combination of a use and a size.
 func TestChoose_EverySmallCaseIsBoundedAndStable(t *testing.T) {
 	var kinds []Group
-	for _, g := range []Group{{Members: 1}, {ActiveAt: now}, {ActiveAt: now - 30*minute}, {}} {
+	for _, g := range []Group{{Members: 1}, {ActiveAt: now}, {ActiveAt: now, FirstAt: now}, {ActiveAt: now - 30*minute}, {}} {
 		for _, g.Size = range []Size{{1, 1}, {4, 7}, {7, 4}} {
 			kinds = append(kinds, g)
 		}

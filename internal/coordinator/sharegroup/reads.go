@@ -39,7 +39,8 @@ func (t *Table) Summaries() (list []Summary) {
 func (t *Table) Activity(yield func(groupseries.Group) bool) {
 	for name, g := range t.groups {
 		size := groupseries.Size{Topics: len(g.topics)}
-		if !yield(groupseries.Group{Name: name, Members: len(g.members), ActiveAt: g.activeAt, Size: size}) {
+		if !yield(groupseries.Group{Name: name, Members: len(g.members), ActiveAt: g.activeAt, FirstAt: g.firstAt,
+			HadMembers: true, Size: size}) {
 			return
 		}
 	}

@@ -39,8 +39,9 @@ type group struct {
 	members map[string]*member
 	topics  map[string]topicSize // topics holds the id and partition count that each topic had when the group began to read it.
 	states  map[kafka.TopicIDPartition]*state
-	// activeAt is the time of the newest record that is not a state, by the wall clock. See Table.apply.
-	activeAt kafka.Timestamp
+	// firstAt and activeAt are the times of the oldest and the newest record that is not a state, by the wall clock. See
+	// Table.apply.
+	firstAt, activeAt kafka.Timestamp
 }
 
 // topicSize is a topic id with the topic's partition count. In group.topics, the zero value means that every
@@ -122,6 +123,7 @@ func (t *Table) apply(r entry, seq effect.Seq, written kafka.Timestamp) {
 		return
 	}
 	if g := t.groups[name]; g != nil {
+		g.firstAt = min(cmp.Or(g.firstAt, written), written)
 		g.activeAt = max(g.activeAt, written)
 	}
 }
