@@ -70,3 +70,13 @@ func TestConnections_TheSecretGetsIntoALoneBrokerAtItsLimit(t *testing.T) {
 	hf(t, "", "cluster", "connections", "-b", addr, "-X", "broker.secret.file="+secret).want(t, 0, "User:ANONYMOUS")
 	hf(t, "", "cluster", "health", "-b", addr, "-X", "broker.secret.file="+secret).want(t, 10, "max.connections is 5")
 }
+
+func TestConnections_NamesABrokerThatIsDown(t *testing.T) {
+	t.Parallel()
+	p := startCluster(t, brokertest.LoopbackOptions{Brokers: 3})
+	p.Stop(2)
+	const leftOut = "broker 3 is left out: it is down"
+	p.awaitSays("cluster connections", leftOut)
+	p.run("cluster connections").want(t, 0, leftOut)
+	p.run("cluster connections -O json").want(t, 0, `"left_out"`, leftOut)
+}

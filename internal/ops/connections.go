@@ -19,6 +19,8 @@ type Connections struct {
 	Brokers []report.ConnectionReport `json:"brokers"`
 	// Unknown has a sentence for each running node that has not reported its connections.
 	Unknown []string `json:"unknown"`
+	// LeftOut has a sentence for each node that was not asked, because it is fenced.
+	LeftOut []string `json:"left_out"`
 }
 
 // allEndpoints returns the way to every registered node. A broker that refuses new clients is asked through another
@@ -47,7 +49,7 @@ func ListConnections(ctx context.Context, a *Conn, adm *kadm.Client, by []string
 	if user != "" {
 		query += "&user=" + url.QueryEscape(user)
 	}
-	all := Connections{Brokers: []report.ConnectionReport{}, Unknown: []string{}}
+	all := Connections{Brokers: []report.ConnectionReport{}, Unknown: []string{}, LeftOut: []string{}}
 	for _, r := range ReadEach(ctx, endpoints, report.ConnectionsRoute.With(query)) {
 		switch {
 		case r.Err == nil && user != "" && r.Value.OfUser == "":
@@ -56,11 +58,14 @@ func ListConnections(ctx context.Context, a *Conn, adm *kadm.Client, by []string
 			all.Brokers = append(all.Brokers, r.Value)
 		case errors.Is(r.Err, ErrDenied):
 			err = errMayNotDescribe()
-		case !errors.Is(r.Err, errFenced):
+		case errors.Is(r.Err, errFenced):
+			all.LeftOut = append(all.LeftOut, fmt.Sprintf("broker %d is left out: %v", r.From.Broker, r.Err))
+		default:
 			all.Unknown = append(all.Unknown, fmt.Sprintf("broker %d has not reported its connections: %v", r.From.Broker, r.Err))
 		}
 	}
 	slices.SortFunc(all.Brokers, func(x, y report.ConnectionReport) int { return cmp.Compare(x.Broker, y.Broker) })
 	slices.Sort(all.Unknown)
+	slices.Sort(all.LeftOut)
 	return all, cmp.Or(err, ctx.Err())
 }

@@ -115,7 +115,7 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 	if betweenBrokers > 0 {
 		text += "and " + units.Plural(betweenBrokers, "connection") + " between brokers, which -O wide lists\n"
 	}
-	for _, why := range all.Unknown {
+	for _, why := range slices.Concat(all.Unknown, all.LeftOut) {
 		text += "  ! " + why + "\n"
 	}
 	return text
