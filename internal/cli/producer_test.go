@@ -122,6 +122,12 @@ func TestProducer_AThrottledClientIsNamed(t *testing.T) {
 		}
 	}
 
+	p.run("quota delete --default-client-id").want(t, 0)
+	p.run("quota delete --client-id calm").want(t, 0)
+	p.run("quota list").want(t, 0, `bulk\x1b`)
+	p.run("quota list --default-client-id").want(t, 0, `bulk\x1b`)
+	p.run("quota set producer_byte_rate=1000 --default-client-id").want(t, 0)
+
 	p.operate("acl create ANONYMOUS --allow describe-configs --cluster").want(t, 0)
 	p.operate("cluster config set security.mode=enforce").want(t, 0)
 	if r := p.run("quota list").want(t, 0, "1000 B/s", "the throttled clients are unknown", "DESCRIBE"); strings.Contains(r.out, "bulk") {

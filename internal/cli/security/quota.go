@@ -221,10 +221,7 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 	if err != nil {
 		return err
 	}
-	var throttled accessadmin.Throttled
-	if len(all) > 0 {
-		throttled = accessadmin.ReadThrottled(ctx, a.Conn)
-	}
+	throttled := accessadmin.ReadThrottled(ctx, a.Conn)
 	list, rows, grid := []listedQuota{}, []any{}, [][]any{}
 	for _, q := range all {
 		a.warnOfQuotaName(q.Entity)
@@ -244,7 +241,7 @@ func (a *App) listQuotas(ctx context.Context, adm *kadm.Client, e kadm.ClientQuo
 		if err := a.Grid([]any{"USER", "CLIENT ID", "ADDRESS", "QUOTA", "VALUE"}, grid); err != nil {
 			return err
 		}
-		return a.printThrottled(throttled.Lines(all))
+		return a.printThrottled(throttled.Lines(e))
 	}})
 	for _, why := range throttled.Unknown {
 		a.Talk("note: %s", why)

@@ -94,11 +94,11 @@ const throttledShown = 50
 // loadQuotas returns the page with all quotas and throttled clients, before the search and the paging are applied.
 func loadQuotas(ctx context.Context, r *console.Request) (quotasPage, error) {
 	described, err := r.Admin.DescribeClientQuotas(ctx, false, nil)
-	if err != nil || len(described) == 0 {
+	if err != nil {
 		return quotasPage{}, err
 	}
 	throttled, lines := accessadmin.ReadThrottled(ctx, r.Conn), accessadmin.QuotaLines(described)
-	return quotasPage{List: lines, Total: len(lines), Throttled: throttled.Lines(described), Unknown: throttled.Unknown}, nil
+	return quotasPage{List: lines, Total: len(lines), Throttled: throttled.Lines(nil), Unknown: throttled.Unknown}, nil
 }
 
 func quotas(r *console.Request) error {

@@ -40,20 +40,25 @@ func ReadThrottled(ctx context.Context, a *ops.Conn) Throttled {
 	return t
 }
 
-// By returns the clients that the quotas of one entity have throttled, the longest throttled first.
-func (t Throttled) By(q kadm.DescribedClientQuota) (list []drop.Throttling) {
+// entityText formats an entity as in drop.Throttling.SetFor. It returns "" if a type is unknown.
+func entityText(e kadm.ClientQuotaEntity) string {
 	var entity quota.Entity
-	for _, c := range q.Entity {
+	for _, c := range e {
 		switch part := entity.Part(c.Type); {
 		case part == nil:
-			return nil
+			return ""
 		case c.Name == nil:
 			*part = quota.Everybody()
 		default:
 			*part = quota.Only(*c.Name)
 		}
 	}
-	setFor := entity.String()
+	return entity.String()
+}
+
+// By returns the clients that the quotas of one entity have throttled, the longest throttled first.
+func (t Throttled) By(q kadm.DescribedClientQuota) (list []drop.Throttling) {
+	setFor := entityText(q.Entity)
 	for _, x := range t.all {
 		if x.SetFor == setFor {
 			list = append(list, x)
@@ -66,18 +71,22 @@ func (t Throttled) By(q kadm.DescribedClientQuota) (list []drop.Throttling) {
 // opens connections too fast.
 type ThrottledLine struct{ User, ClientID, Address, Quota, Limit, Delay, Last string }
 
-// Lines returns one line for each client and each of the given quotas that has throttled the client.
-func (t Throttled) Lines(quotas kadm.DescribedClientQuotas) (lines []ThrottledLine) {
-	for _, q := range quotas {
-		for _, x := range t.By(q) {
-			line := ThrottledLine{User: display.Clean(strings.TrimPrefix(string(x.User), "User:")), ClientID: display.Clean(x.ClientID),
-				Address: display.Clean(x.Host), Quota: display.Clean(x.Quota), Limit: AmountText(x.Quota, x.Limit),
-				Last: x.Last.UTC().Format(time.RFC3339)}
-			if x.Seconds > 0 {
-				line.Delay = dropadvice.ThrottleTime(x)
-			}
-			lines = append(lines, line)
+// Lines returns one line for each client and each quota that has throttled it, even if the quota is deleted by now.
+// Unless `filter` is empty, it has only the quotas whose entity includes the filter's parts.
+func (t Throttled) Lines(filter kadm.ClientQuotaEntity) (lines []ThrottledLine) {
+	part := entityText(filter)
+	for _, x := range t.all {
+		matches := x.SetFor == part || strings.HasPrefix(x.SetFor, part+" with ") || strings.HasSuffix(x.SetFor, " with "+part)
+		if len(filter) > 0 && !matches {
+			continue
 		}
+		line := ThrottledLine{User: display.Clean(strings.TrimPrefix(string(x.User), "User:")), ClientID: display.Clean(x.ClientID),
+			Address: display.Clean(x.Host), Quota: display.Clean(x.Quota), Limit: AmountText(x.Quota, x.Limit),
+			Last: x.Last.UTC().Format(time.RFC3339)}
+		if x.Seconds > 0 {
+			line.Delay = dropadvice.ThrottleTime(x)
+		}
+		lines = append(lines, line)
 	}
 	return lines
 }
