@@ -143,7 +143,8 @@ func (k missedKey) weight(h *gapHistory) int64 {
 // missed holds the gap histories of all groups in one state machine.
 type missed struct {
 	of      map[string]map[kafka.TopicID]*gapHistory
-	unsaved map[missedKey]struct{} // the histories that have changed since they were written to the log
+	all     map[missedKey]*gapHistory // the same histories as `of`, for scrapes: one map is much faster to read than many
+	unsaved map[missedKey]struct{}    // the histories that have changed since they were written to the log
 	held    map[missedKey]map[kafka.PartitionIndex]heldGap
 	weight  int64
 	// found counts the missed offsets since the last TakeMissedCount, including gaps that were not stored for lack
@@ -152,8 +153,8 @@ type missed struct {
 }
 
 func newMissed() missed {
-	return missed{of: map[string]map[kafka.TopicID]*gapHistory{}, unsaved: map[missedKey]struct{}{},
-		held: map[missedKey]map[kafka.PartitionIndex]heldGap{}}
+	return missed{of: map[string]map[kafka.TopicID]*gapHistory{}, all: map[missedKey]*gapHistory{},
+		unsaved: map[missedKey]struct{}{}, held: map[missedKey]map[kafka.PartitionIndex]heldGap{}}
 }
 
 func (s *missed) get(k missedKey) *gapHistory { return s.of[k.group][k.topic] }
@@ -163,6 +164,7 @@ func (s *missed) set(k missedKey, h *gapHistory) {
 	if old := s.get(k); old != nil {
 		s.weight -= k.weight(old)
 		delete(s.of[k.group], k.topic)
+		delete(s.all, k)
 	}
 	if len(s.of[k.group]) == 0 {
 		delete(s.of, k.group)
@@ -174,6 +176,7 @@ func (s *missed) set(k missedKey, h *gapHistory) {
 		s.of[k.group] = map[kafka.TopicID]*gapHistory{}
 	}
 	s.of[k.group][k.topic] = h
+	s.all[k] = h
 	s.weight += k.weight(h)
 }
 

@@ -230,21 +230,29 @@ type MissedTotal struct {
 func (m *Machine) EachMissed(visit func(MissedTotal)) {
 	var gaps []wire.DescribeGroupsResponseGroupMissedGap
 	states := map[kafka.TopicID]TopicState{}
-	for group, topics := range m.missed.of {
-		for id, h := range topics {
-			s, known := states[id]
-			if !known {
-				s = m.topicState(id)
-				states[id] = s
-			}
-			if s.Name == "" || s.Deleted {
-				continue
-			}
-			gaps = h.appendDescribed(gaps[:0])
-			x := MissedTotal{Group: group, Topic: s.Name, Offsets: h.total, Gaps: gaps}
-			x.IsNamed, x.HasMembers = m.useOf(group, s)
-			visit(x)
+	// Most gaps are those of abandoned groups. One pass over the groups is faster than a lookup for each of them.
+	ofRunning := map[*gapHistory]*group{}
+	for name, g := range m.groups {
+		if g.phase == empty {
+			continue
 		}
+		for _, h := range m.missed.of[name] {
+			ofRunning[h] = g
+		}
+	}
+	for k, h := range m.missed.all {
+		s, known := states[k.topic]
+		if !known {
+			s = m.topicState(k.topic)
+			states[k.topic] = s
+		}
+		if s.Name == "" || s.Deleted {
+			continue
+		}
+		gaps = h.appendDescribed(gaps[:0])
+		g := ofRunning[h]
+		visit(MissedTotal{Group: k.group, Topic: s.Name, Offsets: h.total, Gaps: gaps,
+			IsNamed: s.ListsGroup != nil && s.ListsGroup(k.group), HasMembers: g != nil && g.hasMembersIn(s.Name)})
 	}
 }
 

@@ -20,7 +20,10 @@ type Position struct {
 // can make FirstAt later.
 func (m *Machine) Activity(yield func(groupseries.Group) bool) {
 	for name, g := range m.groups {
-		_, _, members := g.shown()
+		members := 0
+		if g.phase != empty { // Counting them would cost every abandoned group another read from memory.
+			_, _, members = g.shown()
+		}
 		size := groupseries.Size{Topics: len(g.offsets), Offsets: g.commits.offsets}
 		activeAt := max(g.since, g.commits.last)
 		if !yield(groupseries.Group{Name: name, Members: members, ActiveAt: activeAt, FirstAt: cmp.Or(g.commits.first, activeAt),

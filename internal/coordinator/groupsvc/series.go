@@ -62,8 +62,11 @@ func (c *Coordinator) activity(named map[string]bool, of func(*groups) iter.Seq[
 		for _, s := range c.host.Shards() {
 			list = list[:0]
 			s.Inspect(func(m *groups) { list = slices.AppendSeq(list, of(m)) })
+			// In a loop of its own, the processor waits for several names from memory at once.
+			for i := range list {
+				list[i].IsNamed = named[list[i].Name]
+			}
 			for _, g := range list {
-				g.IsNamed = named[g.Name]
 				if !yield(g) {
 					return
 				}
