@@ -2,6 +2,7 @@ package clients_test
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/platform/clock"
@@ -137,4 +139,62 @@ func TestDeniedConsumer_IsNamedByItsGroupUntilItGetsAccess(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A stranger that could create groups could fill the metrics with them, and so fire the alert of groups-without-metrics.
+func TestDeniedClient_CreatesNoGroup(t *testing.T) {
+	brokertest.BusyBubble(t, func(t *testing.T) {
+		r := brokertest.NewStandalone(t, 97, "listeners", "PLAINTEXT://"+brokertest.StandaloneAddress+",SASL_PLAINTEXT://broker:9093",
+			"super.users", "User:ANONYMOUS", "offsets.topic.num.partitions", "1", "group.initial.rebalance.delay.ms", "0")
+		r.MustStart()
+		anonymous := r.Client()
+		r.CreateTopic(anonymous, "orders", 1)
+		logIn := func(name string) *kgo.Client {
+			user := kadm.UpsertSCRAM{User: name, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "of " + name}
+			if _, err := kadm.NewClient(anonymous).AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{user}); err != nil {
+				t.Fatal(err)
+			}
+			return r.Client(kgo.SeedBrokers("broker:9093"), kgo.SASL(scram.Auth{User: name, Pass: user.Password}.AsSha256Mechanism()))
+		}
+		root, nobody := logIn("root"), logIn("nobody")
+		r.Settings[slices.IndexFunc(r.Settings, func(s config.Setting) bool { return s.Key == "super.users" })].Value = "User:root"
+		r.Restart()
+		anonymous = r.Client()
+		(&brokertest.Cluster{T: t}).SetForAll(root, "security.mode", "enforce")
+		topics, err := kadm.NewClient(root).ListTopics(t.Context(), "orders")
+		if err != nil {
+			t.Fatal(err)
+		}
+		kadm.NewClient(root).FindGroupCoordinators(t.Context(), "any") // This creates the offsets topic.
+		time.Sleep(5 * time.Second)
+		for name, c := range map[string]*kgo.Client{"anonymous": anonymous, "nobody": nobody, "root": root} {
+			for _, q := range groupCreations(name, topics["orders"].ID) {
+				if _, err := c.SeedBrokers()[0].Request(t.Context(), q); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		listed, err := kadm.NewClient(root).ListGroups(t.Context())
+		want := []string{"root-classic", "root-commit", "root-consumer", "root-seek", "root-share"}
+		if got := listed.Groups(); err != nil || !slices.Equal(got, want) {
+			t.Errorf("groups = %q (%v), want only those of the authorized user, %q", got, err, want)
+		}
+	})
+}
+
+// groupCreations returns requests that each create a group whose name begins with `prefix`.
+func groupCreations(prefix string, orders [16]byte) []kmsg.Request {
+	commit, join := kmsg.NewPtrOffsetCommitRequest(), kmsg.NewPtrJoinGroupRequest()
+	commit.Group = prefix + "-commit"
+	commit.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "orders", TopicID: orders,
+		Partitions: []kmsg.OffsetCommitRequestTopicPartition{kmsg.NewOffsetCommitRequestTopicPartition()}}}
+	join.Group, join.ProtocolType, join.Protocols = prefix+"-classic", "consumer", []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
+	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 60_000, 60_000
+	consumer, share := kmsg.NewPtrConsumerGroupHeartbeatRequest(), kmsg.NewPtrShareGroupHeartbeatRequest()
+	consumer.Group, consumer.MemberID, consumer.SubscribedTopicNames = prefix+"-consumer", "m", []string{"orders"}
+	consumer.RebalanceTimeoutMillis, consumer.Topics = 60_000, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	share.GroupID, share.MemberID, share.SubscribedTopicNames = prefix+"-share", "m", []string{"orders"}
+	seek := &kmsg.AlterShareGroupOffsetsRequest{GroupID: prefix + "-seek", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+		{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{}}}}}
+	return []kmsg.Request{commit, join, consumer, share, seek}
 }
