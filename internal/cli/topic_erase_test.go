@@ -48,3 +48,12 @@ func TestTopicErase_OtherBrokers(t *testing.T) {
 	_, addr := fake(t, "t")
 	hf(t, "", "topic", "erase", "t", "-b", addr).want(t, 1, "does not know erasures")
 }
+
+func TestTopicErase_DoesNotWaitForAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	b := startTxnBroker(t)
+	b.run("", "topic create people -p 1").want(t, 0)
+	b.open("signup", "people", "pending")
+	b.run("", "topic alter people --set cleanup.policy=compact --yes").want(t, 0)
+	b.run("", "topic erase people").want(t, 10, "a round waits for a transaction that is open")
+}
