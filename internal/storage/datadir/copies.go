@@ -40,6 +40,9 @@ func (d *Dir) Copies() (list []Copy, _ error) {
 	d.mu.Unlock()
 	for _, dir := range []string{d.o.Dir, path.Join(d.o.Dir, KeptName)} {
 		entries, err := d.o.Env.FS.ReadDir(dir)
+		if err == nil { // A power cut would otherwise bring back directories that are not listed.
+			err = d.o.Env.FS.SyncDir(dir)
+		}
 		if err != nil && (dir == d.o.Dir || !errors.Is(err, fs.ErrNotExist)) {
 			return nil, fmt.Errorf("list %s: %w", dir, err)
 		}

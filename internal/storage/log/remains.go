@@ -38,6 +38,9 @@ func (l *Log) Remains() (Remains, error) {
 		}
 	}
 	entries, err := l.fsys.ReadDir(l.dir)
+	if err == nil { // A power cut would otherwise bring back files that are not listed.
+		err = l.fsys.SyncDir(l.dir)
+	}
 	if err != nil {
 		return r, fmt.Errorf("list %s: %w", l.dir, err)
 	}
