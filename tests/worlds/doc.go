@@ -56,6 +56,9 @@
 //	tiering_test.go       feature: tiered topics with groups, queues, transactions, trims and retention
 //	tiering_probes_test.go     single fetches and look-ups by time in tiered topics
 //	tiering_accidents_test.go  a store that stalls or loses new chunks, a forced recovery, an attach and a claim
+//	erasure_test.go       feature: `topic erase`, and what its answers have to mean
+//	erasure_topics_test.go     the topics of that feature, whose records are deleted in every way
+//	erasure_search_test.go     searches the disks and the store for the texts of records
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        the source cluster of mirrors, and its faults
 //	schemas_test.go       features: schemas and their restores; a standby that mirrors schemas

@@ -45,6 +45,7 @@ func features() []feature {
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
+		{name: "erasure", begin: beginErasure},
 		{name: "kerberos", prepare: kerberosSettings, begin: beginKerberos},
 		{name: "schemas", begin: beginSchemas},
 		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},

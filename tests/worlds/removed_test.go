@@ -14,6 +14,9 @@ import (
 // once, while the broker may still retain their files, or after the files are deleted.
 func removeReplicas(w *world, b faultTarget) func() {
 	streams := w.lastingStreams()
+	if w.erasure != nil {
+		streams = append(streams, w.erasure.streams()...)
+	}
 	assign := func(to []*broker) {
 		for _, s := range streams {
 			w.insist(fmt.Sprintf("%s has %d replicas", s.topic, len(to)), func(ctx context.Context) error { return s.assign(ctx, to) })

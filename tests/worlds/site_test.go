@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
@@ -113,7 +114,7 @@ func (b *broker) configure(w *world, settings ...string) {
 }
 
 func (w *world) giveNewDisk(b *broker) {
-	b.Ground = w.ground.Host(b.Host, w.ground.Rand.Uint64())
+	b.ReplaceGround(func() *env.Test { return w.ground.Host(b.Host, w.ground.Rand.Uint64()) })
 	if w.keytab != nil {
 		w.must(vfs.WriteFile(b.Ground.FS, keytabFile, w.keytab))
 	}

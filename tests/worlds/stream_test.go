@@ -28,6 +28,10 @@ type stream struct {
 	// mayLack reports whether the topic's configs allow record e to be gone at the given time. If it is nil, no
 	// record may be missing.
 	mayLack func(e *entry, at time.Time) bool
+	// rewrite, if set, changes the key and the value of each new record. It is called with mu held.
+	rewrite func(e *entry, r *kgo.Record, dice *rand.Rand)
+	// producerOptions are added to those of the stream's own producers.
+	producerOptions []kgo.Opt
 
 	mu      sync.Mutex
 	checker *history.Checker
@@ -99,7 +103,10 @@ func (s *stream) newWriter() history.Writer {
 	return s.checker.AddWriter(true)
 }
 
-// next returns the writer's next record. A tombstone carries its identifying value in a header.
+// nameHeader has the identifying value of a tombstone, or of a record that was rewritten.
+const nameHeader = "name"
+
+// next returns the writer's next record.
 func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (*entry, *kgo.Record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -110,8 +117,11 @@ func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (
 		e.key, e.tombstone = fmt.Sprint(partition, "-", dice.IntN(s.keys)), dice.IntN(5) == 0
 		r.Key = []byte(e.key)
 	}
-	if e.tombstone {
-		r.Headers, r.Value = []kgo.RecordHeader{{Key: "name", Value: r.Value}}, nil
+	if e.tombstone || s.rewrite != nil {
+		r.Headers, r.Value = []kgo.RecordHeader{{Key: nameHeader, Value: r.Value}}, nil
+	}
+	if s.rewrite != nil {
+		s.rewrite(e, r, dice)
 	}
 	s.entries = append(s.entries, e)
 	s.byValue[e.value] = e
@@ -145,7 +155,7 @@ func (s *stream) send(c *kgo.Client, writer history.Writer, partition int32, dic
 
 // writeUntil sends a few records at a time until ctx ends, and returns when all are acknowledged.
 func (s *stream) writeUntil(ctx context.Context, dice *rand.Rand) {
-	c, writer := s.site.producer(), s.newWriter()
+	c, writer := s.site.producer(s.producerOptions...), s.newWriter()
 	defer c.Close()
 	for ctx.Err() == nil {
 		partition := dice.Int32N(s.partitions)
@@ -164,7 +174,7 @@ func (s *stream) load() {
 
 // writeRecords writes count records to each partition and waits until they are acknowledged.
 func (s *stream) writeRecords(count int32, dice *rand.Rand) {
-	c, writer := s.site.producer(), s.newWriter()
+	c, writer := s.site.producer(s.producerOptions...), s.newWriter()
 	defer c.Close()
 	for i := range count * s.partitions {
 		s.send(c, writer, i%s.partitions, dice)
@@ -214,7 +224,7 @@ func (s *stream) newReader() history.Reader {
 }
 
 func nameOf(r *kgo.Record) (history.Value, error) {
-	if r.Value == nil && len(r.Headers) > 0 {
+	if len(r.Headers) > 0 && r.Headers[0].Key == nameHeader {
 		return history.Decode(r.Headers[0].Value)
 	}
 	return history.Decode(r.Value)

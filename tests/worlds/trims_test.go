@@ -71,17 +71,25 @@ func (t *trims) trim(candidates []*entry, dice *rand.Rand) {
 
 // trimBelow deletes the records below an offset. Several trims of a topic may run at once.
 func (t *trims) trimBelow(below int64, dice *rand.Rand) {
+	t.s.site.operate(fmt.Sprintf("trim %s below %d", t.s.topic, below), dice, func(ctx context.Context, c *ops.Conn) error {
+		return t.tryTrim(ctx, c, below)
+	})
+}
+
+// tryTrim sends one request to delete the records below an offset.
+func (t *trims) tryTrim(ctx context.Context, c *ops.Conn, below int64) error {
 	s := t.s
 	s.mu.Lock()
 	t.asked = append(t.asked, trim{below, time.Now()})
 	s.mu.Unlock()
-	s.site.operate(fmt.Sprintf("trim %s below %d", s.topic, below), dice, func(ctx context.Context, c *ops.Conn) error {
-		answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
-		return errors.Join(err, answers.Error())
-	})
+	answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
+	if err := errors.Join(err, answers.Error()); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.confirmed.Store(max(t.confirmed.Load(), below))
+	return nil
 }
 
 // judge fails the world if the topic, or a copy from after the last trim, has trimmed records.

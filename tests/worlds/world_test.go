@@ -40,6 +40,7 @@ type world struct {
 	answers responseFaults  // applied to all mirror sources
 	store   *store          // nil without backups
 	tiering *tiering        // nil without the feature "tiering"
+	erasure *erasures       // nil without the feature "erasure"
 	keytab  []byte          // nil without the feature "kerberos"
 
 	hasRacks bool // hasRacks is true if each broker is in a rack that has the name of its host.

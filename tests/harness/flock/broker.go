@@ -7,11 +7,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 )
 
 // stopMax is the timeout for a clean shutdown of a broker.
@@ -45,7 +47,7 @@ func Abandon(n *node.Node) {
 	_ = n.Stop(ended) // The only possible errors are about the missing disk.
 }
 
-// Machine is a simulated host that runs at most one broker. It is not safe for concurrent use.
+// Machine is a simulated host that runs at most one broker. Only CloneDisk is safe for concurrent use.
 type Machine struct {
 	Host   string
 	Ground *env.Test
@@ -53,6 +55,22 @@ type Machine struct {
 	Options node.Options
 
 	process *process // process is nil while the broker is down.
+	// groundMu is held while Ground is replaced, and while CloneDisk reads it.
+	groundMu sync.Mutex
+}
+
+// ReplaceGround gives the machine the environment that `next` returns, such as one with an empty disk.
+func (m *Machine) ReplaceGround(next func() *env.Test) {
+	m.groundMu.Lock()
+	defer m.groundMu.Unlock()
+	m.Ground = next()
+}
+
+// CloneDisk returns the disk that a crash of this kind would leave now. The machine keeps running.
+func (m *Machine) CloneDisk(kind vfs.CrashKind) *vfs.Mem {
+	m.groundMu.Lock()
+	defer m.groundMu.Unlock()
+	return m.Ground.Disk.CrashClone(vfs.CrashOptions{Kind: kind})
 }
 
 // process is one run of a broker, from start to exit.
@@ -124,7 +142,7 @@ func (m *Machine) Stop() error {
 // Kill simulates kill -9 of the broker's process. The disk is cut off before the network, so acknowledgements for
 // writes that reached the disk can still be sent.
 func (m *Machine) Kill(seed uint64) {
-	m.Ground = m.Ground.Kill(seed)
+	m.ReplaceGround(func() *env.Test { return m.Ground.Kill(seed) })
 	m.Ground.Network.Kill(m.Host)
 	m.abandon()
 }
@@ -132,7 +150,7 @@ func (m *Machine) Kill(seed uint64) {
 // PowerCut simulates a power failure. Unlike Kill, it discards data that was not fsynced, and peers do not see
 // their connections close. The machine is unreachable until Start.
 func (m *Machine) PowerCut(seed uint64) {
-	m.Ground = m.Ground.Crash(seed)
+	m.ReplaceGround(func() *env.Test { return m.Ground.Crash(seed) })
 	m.Ground.Network.PowerOff(m.Host)
 	m.abandon()
 }
