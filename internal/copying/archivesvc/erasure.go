@@ -61,6 +61,9 @@ func (s *Service) sweptBy(image *meta.Image, first int64) kafka.Timestamp {
 	} else if first != 0 && first < image.Archive().Horizon {
 		stored = 0
 	}
+	if a := image.Archive(); a.Generation > 1 { // After a claim, the first expiry may wait for the former owner's answer.
+		now = max(now, graceEnd(a))
+	}
 	return after(max(now, after(stored, settings.History+settings.Interval)), s.sweepEvery())
 }
 
