@@ -19,6 +19,8 @@ type Copy struct {
 	ID    kafka.TopicID // ID is zero if it is not known.
 	// IsTrash is true for a directory that is being deleted.
 	IsTrash bool
+	// InJournal is true for entries in a file that other logs need too.
+	InJournal bool
 }
 
 // copyName matches the names of logs, also of those that are set aside. A topic's id follows in the names below KeptName.
@@ -32,10 +34,10 @@ func (d *Dir) Copies() (list []Copy, _ error) {
 		known[l.Dir()] = Copy{Path: l.Dir(), Topic: l.Topic(), ID: l.Key().TopicID}
 	}
 	for key := range d.mu.unread {
-		list = append(list, Copy{Path: path.Join(d.o.Dir, journalName), ID: key.TopicID})
+		list = append(list, Copy{Path: path.Join(d.o.Dir, journalName), ID: key.TopicID, InJournal: true})
 	}
 	for key := range d.mu.asideKeys {
-		list = append(list, Copy{Path: path.Join(d.o.Dir, asideName), ID: key.TopicID})
+		list = append(list, Copy{Path: path.Join(d.o.Dir, asideName), ID: key.TopicID, InJournal: true})
 	}
 	d.mu.Unlock()
 	for _, dir := range []string{d.o.Dir, path.Join(d.o.Dir, KeptName)} {
