@@ -26,7 +26,7 @@ type Step string
 
 // The steps of an erasure.
 const (
-	Begin  Step = "begin"  // Begin records a cut-off unless the call names one. The Report has no places.
+	Begin  Step = "begin"  // Begin records the offsets for a cut-off that has none. The Report has no places.
 	Finish Step = "finish" // Finish removes the segments below the log start, wipes the journals, and then checks.
 	Check  Step = "check"  // Check changes nothing.
 )

@@ -57,9 +57,10 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 	if call.Step == erasure.Begin {
 		r := erasure.Decide(survey)
 		r.Places = nil
-		if survey.CutOff != present {
+		if survey.Topic == nil || survey.Topic.CutOffFrom(survey.CutOff) != nil {
 			return r, nil
 		}
+		survey.CutOff = present // The present offsets also cover an earlier cut-off that has none.
 		return r, s.record(ctx, image, survey)
 	}
 	short, cancel = context.WithTimeout(ctx, storeTimeout)
@@ -74,7 +75,7 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 // record stores the survey's cut-off. Where that is not possible, later checks use the offsets of their own time.
 func (s *Service) record(ctx context.Context, image *meta.Image, survey *erasure.Survey) error {
 	bounds, leaderless := survey.Bounds()
-	if survey.Topic == nil || len(leaderless) > 0 || image.FeatureLevel() < meta.LevelRelease080 {
+	if len(leaderless) > 0 || image.FeatureLevel() < meta.LevelRelease080 {
 		return nil
 	}
 	_, err := s.Quorum.Submit(ctx, controller.NoteCutOff{CutOff: meta.CutOff{ID: survey.Topic.ID, At: survey.CutOff, Partitions: bounds}})
