@@ -85,8 +85,8 @@ func (c *localCheck) replica(p *partition.Partition) (erasure.Replica, error) {
 	}
 	report, isCompacted := c.Cleaner.Report(p)
 	if !isCompacted {
-		if r.Aborted == kafka.NoOffset && r.SupersedeEnd == 0 { // Only the records below the log start are deleted.
-			r.Bounds.End = r.Bounds.Start
+		if r.Aborted == kafka.NoOffset && r.SupersedeEnd == 0 { // Other replicas may have aborted records that this one has evicted.
+			r.Bounds.End = max(r.Bounds.Start, offsets.LocalStart)
 		}
 		return r, err
 	}
