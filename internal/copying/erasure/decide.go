@@ -156,7 +156,11 @@ func (d *decision) replica(broker kafka.BrokerID, r Replica) {
 	if r.Compaction != nil {
 		d.compacted(broker, r, b.End)
 	} else if b.Start <= r.Aborted && r.Aborted < b.End { // A segment with lower offsets is listed above.
-		d.addUntilTrimmed(AbortedRecords, "transactions that were aborted, or are still open, have records in the log", r.Partition, b.End)
+		to := b.End
+		if r.Bounds.Start >= to { // They are trimmed, but share a segment with later records.
+			to = max(to, r.First.To)
+		}
+		d.addUntilTrimmed(AbortedRecords, "transactions that were aborted, or are still open, have records in the log", r.Partition, to)
 	}
 }
 
