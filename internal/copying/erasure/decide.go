@@ -3,6 +3,7 @@ package erasure
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -180,8 +181,12 @@ func (d *decision) compacted(broker kafka.BrokerID, r Replica, end kafka.Offset)
 		if t.Expires <= d.Now { // The state names the replica that the tombstones wait for.
 			suspended = c.State
 		}
-		d.add(Place{Kind: TombstoneKeys, Detail: "tombstones keep their keys for delete.retention.ms", Until: max(t.Expires, d.Now),
-			Suspended: suspended}, broker, r.Partition)
+		until := max(t.Expires, d.Now)
+		if until == math.MaxInt64 { // A pause makes delete.retention.ms unlimited.
+			until = 0
+		}
+		d.add(Place{Kind: TombstoneKeys, Detail: "tombstones keep their keys for delete.retention.ms", Until: until, Suspended: suspended},
+			broker, r.Partition)
 	}
 	if c.LastTombstone != kafka.NoOffset && c.LastTombstone < end {
 		d.add(Place{Kind: LastTombstone, Detail: "a tombstone keeps its key while it is the partition's last record", Offset: c.LastTombstone,

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -89,6 +90,9 @@ func (c *localCheck) replica(p *partition.Partition) (erasure.Replica, error) {
 			r.Bounds.End = max(r.Bounds.Start, offsets.LocalStart)
 		}
 		return r, err
+	}
+	if pause := policy.CompactionPause(c.Broker.Settings(), c.image.TopicByID(p.ID().TopicID)); pause != nil {
+		report.Stuck, report.State = true, pause.String()+". "+pause.Ending
 	}
 	r.Compaction = &erasure.Compaction{Cleaned: max(v.Ledger.Cleaned, v.Start), State: report.State, Stuck: report.Stuck,
 		LastTombstone: kafka.NoOffset}
