@@ -28,7 +28,7 @@ import (
 //
 //  1. Once the answer is that nothing is left, no file of a broker and no object of the store contains a text that was
 //     deleted before the cut-off. The text does not return later either.
-//  2. After the faults, that answer comes for each cut-off, while the topic is still written, compacted and trimmed.
+//  2. After the faults, that answer comes for each cut-off, while the topic is still written, and compaction and retention run.
 //  3. The topics keep all other records.
 type erasures struct {
 	w      *world
@@ -57,7 +57,10 @@ func beginErasure(w *world) func() {
 	w.erasure = x
 	open := make([]*erasureCase, len(x.topics)+1)
 	for i, t := range x.topics {
-		w.tasks.Go(func() { t.keepDeleting(w.loading, w.dice("load of "+t.topic)) })
+		w.tasks.Go(func() { t.write(w.loading, w.dice("load of "+t.topic)) })
+		if t.trims != nil {
+			w.repeat("trims of "+t.topic, 12*time.Second, t.trimSome)
+		}
 		w.repeat("moves of "+t.topic, 20*time.Second, t.moveReplica)
 		w.repeat("erasures of "+t.topic, 2*time.Second, func(dice *rand.Rand) { open[i] = x.step(open[i], t.newCase, dice) })
 	}
@@ -77,22 +80,6 @@ func (x *erasures) streams() (all []*stream) {
 
 func (t *privateTopic) newCase() *erasureCase {
 	return &erasureCase{name: t.topic, topic: t, deleted: t.deleted()}
-}
-
-// keepDeleting writes to the topic, and trims it unless it is compacted, until ctx ends.
-func (t *privateTopic) keepDeleting(ctx context.Context, dice *rand.Rand) {
-	var writer sync.WaitGroup
-	defer writer.Wait()
-	writerDice := diceOf(dice.Uint64(), "writer")
-	writer.Go(func() { t.write(ctx, writerDice) })
-	for t.trims != nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(between(dice, time.Second, 12*time.Second)):
-			t.trimSome(dice)
-		}
-	}
 }
 
 // step runs the command once, for the open case or else for a new one. It returns the case unless nothing is left of it.
@@ -263,7 +250,8 @@ func (x *erasures) judge(open []*erasureCase) {
 		operators.Go(func() {
 			ctx, endLoad := context.WithCancel(context.Background())
 			defer endLoad()
-			operators.Go(func() { t.keepDeleting(ctx, w.dice("last load of "+t.topic)) })
+			// There are no more trims, which would hide a remedy that does not work.
+			operators.Go(func() { t.write(ctx, w.dice("last load of "+t.topic)) })
 			x.finish(open[i])
 			x.finish(t.newCase())
 		})
@@ -297,8 +285,21 @@ func (x *erasures) finish(c *erasureCase) {
 		return
 	}
 	dice := x.w.dice(fmt.Sprint("finish ", c.name, len(c.deleted)))
+	began := time.Now()
 	x.w.insist("nothing is left of "+c.name, func(ctx context.Context) error {
 		<-time.After(500 * time.Millisecond)
-		return x.try(ctx, c, dice)
+		err := x.try(ctx, c, dice)
+		if left, ok := errors.AsType[*leftError](err); ok && time.Since(began) > waitTimeout/4 && left.outlastsWorld() {
+			x.w.tried("erasure waits for a stated time that is too far")
+			return nil
+		}
+		return err
+	})
+}
+
+// outlastsWorld reports whether only restore points are left, with a time for which no world can wait. That is so after a claim.
+func (e *leftError) outlastsWorld() bool {
+	return len(e.Unknown) == 0 && !slices.ContainsFunc(e.Places, func(p erasure.Place) bool {
+		return p.Kind != erasure.RestorePoints || time.Until(timeOf(p.Until)) < waitTimeout
 	})
 }
