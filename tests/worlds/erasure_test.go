@@ -1,6 +1,7 @@
 package worlds_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,8 @@ type erasures struct {
 	w      *world
 	topics []*privateTopic
 	texts  atomic.Int64 // texts counts the texts that were handed out.
+	// isPatient makes the operator mostly use --check. Each other run wipes all journals, which would hide one that is not listed.
+	isPatient bool
 
 	mu     sync.Mutex
 	erased map[privateText]string // erased says when and how each text was called erased.
@@ -49,6 +52,7 @@ type erasureCase struct {
 
 func beginErasure(w *world) func() {
 	x, dice := &erasures{w: w, erased: map[privateText]string{}}, w.dice("erasure")
+	x.isPatient = w.dice("patience").IntN(2) == 0
 	x.topics = []*privateTopic{x.newCompacted("customers", dice), x.newPlain("visits", 0, dice),
 		x.newPlain("signals", between(dice, 3*time.Second, 10*time.Second), dice)}
 	if w.tiering != nil {
@@ -99,7 +103,11 @@ func (x *erasures) step(c *erasureCase, newCase func() *erasureCase, dice *rand.
 // try runs the command, and returns nil if it has said that nothing is left. Otherwise it may follow the remedies.
 func (x *erasures) try(ctx context.Context, c *erasureCase, dice *rand.Rand) error {
 	return x.w.main.runOnce(ctx, dice, func(ctx context.Context, conn *ops.Conn) error {
-		r, err := c.ask(ctx, conn, c.cutOff != 0 && dice.IntN(2) == 0)
+		onlyCheck := c.cutOff != 0 && dice.IntN(2) == 0
+		if x.isPatient {
+			onlyCheck = x.w.loading.Err() == nil || dice.IntN(8) > 0
+		}
+		r, err := c.ask(ctx, conn, onlyCheck)
 		if err != nil {
 			return err
 		}
@@ -133,7 +141,9 @@ func (e *leftError) Error() string {
 // ask makes the calls of `topic erase`.
 func (c *erasureCase) ask(ctx context.Context, conn *ops.Conn, onlyCheck bool) (erasure.Report, error) {
 	if onlyCheck {
-		return ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Check})
+		r, err := ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Check})
+		c.cutOff = cmp.Or(c.cutOff, r.CutOff)
+		return r, err
 	}
 	begun, err := ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Begin})
 	if err != nil {
