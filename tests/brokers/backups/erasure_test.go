@@ -313,10 +313,10 @@ func TestErasure_TheRemediesEndAbortedRecords(t *testing.T) {
 }
 
 // The store never gets aborted records, so an eviction deletes them.
-func TestErasure_WaitsForTheFilesOfEvictedAbortedRecords(t *testing.T) {
+func TestErasure_ListsWhatIsLeftOfEvictedAbortedRecords(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := startForErasure(t, 1)
-		tieredTopic(v, "orders", 1, "file.delete.delay.ms", "20000")
+		tieredTopic(v, "orders", 1)
 		abortPrivate(v, "orders")
 		v.Produce(v.Admin, "orders", 0, 0, 3)
 		v.MakeEvictable("orders", 0, 5)
@@ -324,6 +324,10 @@ func TestErasure_WaitsForTheFilesOfEvictedAbortedRecords(t *testing.T) {
 			p, _ := v.Brokers[0].Node.PeekPartition("orders", 0)
 			return p.Replica.LocalStart == 5
 		})
+		r := callErasure(v, "orders", 0, erasure.Check)
+		if files := filesWithPrivate(v); len(files) == 0 || len(placesOf(r, erasure.Journal)) != 1 {
+			t.Errorf("places = %+v while %q have the value, want the journal in both", r.Places, files)
+		}
 		awaitErased(v, "orders", 0)
 	})
 }
