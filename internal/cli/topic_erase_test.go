@@ -3,6 +3,7 @@ package cli_test
 import (
 	"encoding/json"
 	"strconv"
+	"strings"
 	"testing"
 
 	"holdfast/internal/copying/erasure"
@@ -32,8 +33,9 @@ func TestTopicErase(t *testing.T) {
 
 	at("", "topic", "create", "orders", "-p", "1").want(t, 0)
 	at("1\n2\n3\n", "produce", "orders").want(t, 0)
+	at("", "topic", "erase", "orders").want(t, 0, "No record of this topic has been trimmed")
 	at("", "topic", "trim", "orders", "-o", "1", "--yes").want(t, 0)
-	at("", "topic", "erase", "orders").want(t, 10, "trimmed-records", "topic trim orders -p 0 -o 3")
+	at("", "topic", "erase", "orders").want(t, 10, "trimmed-records", "topic trim orders -p 0 -o 3", "up to 2 other records")
 	at("4\n", "produce", "orders").want(t, 0)
 	at("", "topic", "trim", "orders", "-o", "3", "--yes").want(t, 0)
 	at("", "topic", "erase", "orders").want(t, 10, "1 place can", "deleted-files")
@@ -56,4 +58,20 @@ func TestTopicErase_DoesNotWaitForAnOpenTransaction(t *testing.T) {
 	b.open("signup", "people", "pending")
 	b.run("", "topic alter people --set cleanup.policy=compact --yes").want(t, 0)
 	b.run("", "topic erase people").want(t, 10, "a round waits for a transaction that is open")
+}
+
+// No restore point knows the topic by the name under which it is purged.
+func TestTopicErase_OfATopicThatWasUndeletedUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	addr := broker(t, "--set", "archive.url="+t.TempDir())
+	at := func(input, line string) result { return hf(t, input, append(strings.Fields(line), "-b", addr)...) }
+	at("", "archive init").want(t, 0)
+	at("", "topic create first -p 1").want(t, 0)
+	at("private\n", "produce first").want(t, 0)
+	for _, line := range []string{"archive point", "topic delete first --yes", "topic undelete first --as second",
+		"topic delete second --now --yes"} {
+		at("", line).want(t, 0)
+	}
+	at("", "topic erase second").want(t, 10, "the store has objects of a purged topic")
+	at("", "topic erase third --check").wantNot(t, "the store has objects")
 }

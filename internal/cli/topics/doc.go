@@ -30,6 +30,7 @@
 //	topic_elect.go             topic elect
 //	topic_loss.go              describes the records that a config change deletes at once
 //	topic_compact.go           topic compact
+//	topic_erase.go             topic erase
 //	topic_compaction.go        compaction state and estimates, for compact, alter and describe
 //	topic_apply.go             topic apply
 //	topic_file.go              topic apply: the file formats, including KafkaTopic resources

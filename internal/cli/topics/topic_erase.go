@@ -159,6 +159,9 @@ func writeErasure(p *connect.Page, r erasure.Report) {
 		writePlace(p, place)
 	}
 	p.Line("")
+	for _, text := range r.Notes {
+		p.Line("%s", display.Clean(text))
+	}
 	for _, text := range r.Unknown {
 		p.Line("Not checked: %s", display.Clean(text))
 	}

@@ -6,7 +6,7 @@ import "holdfast/internal/cluster/meta"
 // any other level.
 func LevelFeatures(level int) []string {
 	if level == int(meta.LevelRelease080) {
-		return []string{"erasures that reach the backups: `topic erase` and `topic compact` ask for a new upload"}
+		return []string{"erasures that also reach the backups"}
 	}
 	return nil
 }

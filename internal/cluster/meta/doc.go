@@ -41,6 +41,7 @@
 //	demotion.go  the broker that writes do not wait for
 //	broken_links.go     links between brokers that do not work
 //	added_partitions.go which partitions were added to an existing topic
+//	cutoff.go           the offsets of a topic at the start of an erasure
 //	removed_settings.go removed topic settings that still keep records
 //	deleted.go          deleted topics, and those that clients may know of
 //	empty_topics.go     deleted topics that never had a record

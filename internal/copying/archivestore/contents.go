@@ -1,12 +1,9 @@
 package archivestore
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
-	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/protocol/kafka"
 )
@@ -58,16 +55,16 @@ func (c *manifestLookup) lists(ctx context.Context, e archive.Entry, damaged []s
 	return found.Name == e.Name, nil
 }
 
-// ChunkAt returns the entry of the chunk that has the given offset, which must be in the manifest `m`.
-func (a Archive) ChunkAt(ctx context.Context, m *meta.Manifest, offset kafka.Offset) (archive.Entry, error) {
-	dir := archive.Dir(m.ID)
-	l, err := a.readManifest(ctx, dir, archive.ObjectOf(m))
+// ChunkFrom returns the manifest's first chunk that ends above an offset, or the zero Entry if there is none.
+func (a Archive) ChunkFrom(ctx context.Context, id kafka.TopicIDPartition, manifest archive.Object, offset kafka.Offset) (
+	archive.Entry, error) {
+	l, err := a.readManifest(ctx, archive.Dir(id), manifest)
 	l = l.From(offset)
 	if err == nil && len(l.Pages) > 0 {
-		l, err = a.readPage(ctx, dir, l.Pages[0], offset)
+		l, err = a.readPage(ctx, archive.Dir(id), l.Pages[0], l.Start)
 	}
 	if err != nil || len(l.Chunks) == 0 {
-		return archive.Entry{}, cmp.Or(err, fmt.Errorf("the manifest has no chunk with offset %d", offset))
+		return archive.Entry{}, err
 	}
 	return l.Chunks[0], nil
 }

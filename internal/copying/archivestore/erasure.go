@@ -80,28 +80,23 @@ func (c ErasureCheck) checkCurrent(ctx context.Context, p *checkedPartition) (er
 	if current.Manifest.Name != "" {
 		p.IsUncompacted, p.IsUntrimmed = m.Cleaned < p.erased.Cleaned || m.Reaped < p.erased.Reaped, m.Start < p.erased.Start
 	}
-	if !p.IsUntrimmed {
-		p.FirstChunkEnd, err = c.trimmedChunkEnd(ctx, p, current.Manifest)
-	}
+	p.FirstChunkEnd, err = c.trimmedChunkEnd(ctx, p, current.Manifest)
 	if !p.IsUncompacted && !p.IsUntrimmed && p.FirstChunkEnd == 0 {
 		p.reference = current
 	}
 	return err
 }
 
-// trimmedChunkEnd returns the end of a manifest's first chunk if that chunk has trimmed records, and otherwise 0.
+// trimmedChunkEnd returns the end of a manifest's first chunk with later records if it also has trimmed ones, and otherwise 0.
 func (c ErasureCheck) trimmedChunkEnd(ctx context.Context, p *checkedPartition, manifest archive.Object) (kafka.Offset, error) {
 	if manifest.Name == "" || p.erased.Start == 0 {
 		return 0, nil
 	}
-	l, err := c.readManifest(ctx, archive.Dir(p.id), manifest)
-	if err == nil && len(l.Pages) > 0 {
-		l, err = c.readPage(ctx, archive.Dir(p.id), l.Pages[0], l.Start)
-	}
-	if err != nil || len(l.Chunks) == 0 || l.Chunks[0].From >= p.erased.Start {
+	e, err := c.ChunkFrom(ctx, p.id, manifest, p.erased.Start)
+	if e.From >= p.erased.Start {
 		return 0, err
 	}
-	return l.Chunks[0].To, nil
+	return e.To, err
 }
 
 // tryReference makes a restore point the reference of the partitions if it has no deleted records of any of them.
@@ -150,9 +145,10 @@ func (c ErasureCheck) checkOlder(ctx context.Context, p *checkedPartition) error
 }
 
 // Purged returns the topics that have chunks in the store and are not in the metadata, unless a restore point shows that
-// they had another name than `name`. It reads at most purgedPointsMax restore points.
+// they had another name than `name`. It reads at most 256 restore points.
 func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID, error) {
-	const purgedPointsMax = 256
+	const pointsMax = 256
+	isMissed := c.wasRemovedLately(name) // If no point has the name, the topic may have been undeleted under it.
 	ids, err := c.Topics(ctx)
 	ids = slices.DeleteFunc(ids, func(id kafka.TopicID) bool { return c.Image.TopicByID(id) != nil })
 	named := map[kafka.TopicID]bool{}
@@ -163,8 +159,8 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 	}
 	slices.SortStableFunc(order, func(x, y int) int { return bits.TrailingZeros(uint(y)) - bits.TrailingZeros(uint(x)) })
 	others := map[kafka.TopicID]bool{}
-	for batch := range slices.Chunk(order[:min(len(order), purgedPointsMax)], readsAtOnce) {
-		if err != nil || !slices.ContainsFunc(ids, func(id kafka.TopicID) bool { return !named[id] && !others[id] }) {
+	for batch := range slices.Chunk(order[:min(len(order), pointsMax)], readsAtOnce) {
+		if err != nil || !slices.ContainsFunc(ids, func(id kafka.TopicID) bool { return isMissed || !named[id] && !others[id] }) {
 			break
 		}
 		points := make([]*archive.Point, len(batch))
@@ -176,12 +172,13 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 			for _, t := range point.Body.Topics {
 				id := kafka.TopicID(t.ID)
 				named[id], others[id] = named[id] || t.Name == name, others[id] || t.Name != name
+				isMissed = isMissed && (t.Name != name || c.Image.TopicByID(id) != nil)
 			}
 		}
 	}
 	var purged []kafka.TopicID
 	for _, id := range ids {
-		if err == nil && (named[id] || !others[id]) {
+		if err == nil && (isMissed || named[id] || !others[id]) {
 			var hasObjects bool
 			if hasObjects, err = c.hasObjects(ctx, id); hasObjects {
 				purged = append(purged, id)
@@ -189,6 +186,15 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 		}
 	}
 	return purged, err
+}
+
+// wasRemovedLately reports whether a topic with this name was removed after the oldest restore point began.
+func (c ErasureCheck) wasRemovedLately(name string) bool {
+	points := c.Image.Points()
+	return len(points) > 0 && slices.ContainsFunc(c.Image.Incidents(), func(x *meta.Incident) bool {
+		isRemoval := x.Cause == meta.TopicDeleted || x.Cause == meta.TopicPurged
+		return isRemoval && x.At >= points[0].Began && slices.Contains(x.Ranges, meta.WholeTopic(name))
+	})
 }
 
 // hasObjects reports whether a topic has any object. A store in a directory can keep empty directories.

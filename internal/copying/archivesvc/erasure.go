@@ -15,8 +15,16 @@ import (
 // Remains returns what the cluster's archive still has of the deleted records that a survey is about.
 func (s *Service) Remains(ctx context.Context, of *erasure.Survey) (found erasure.Store, _ error) {
 	image, err := s.current(ctx)
-	if err != nil || image.Archive() == nil {
+	if err != nil {
 		return found, err
+	}
+	for index := range of.Erased() {
+		if image.Tier(kafka.TopicIDPartition{TopicID: of.Topic.ID, Partition: index}).IsAttached() {
+			return found, refuse("the topic is attached to an archive that this cluster does not own; see `holdfast archive claim`")
+		}
+	}
+	if image.Archive() == nil {
+		return found, nil
 	}
 	check := archivestore.ErasureCheck{Image: image}
 	if check.Archive, err = s.o.Stores.Archive("", image.Archive().ID); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
@@ -28,7 +29,7 @@ func (s *Service) splitChunks(ctx context.Context, trim archivecall.Trim) ([]arc
 		if m == nil || start == 0 || start < m.Start || start >= m.End {
 			return
 		}
-		e, err := a.ChunkAt(ctx, m, start)
+		e, err := a.ChunkFrom(ctx, m.ID, archive.ObjectOf(m), start)
 		chunks[i], errs[i] = archivecall.SplitChunk{Partition: index, From: e.From, Start: start, To: e.To}, err
 	})
 	return slices.DeleteFunc(chunks, func(c archivecall.SplitChunk) bool { return c.From == c.Start }), cmp.Or(errs...)

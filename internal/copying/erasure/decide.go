@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,6 +26,8 @@ type Survey struct {
 	Store       Store
 	WipeDelay   time.Duration
 	Errors      []string
+	// IsFinalised is false below meta.LevelRelease080, where neither a cut-off nor a request for an upload is recorded.
+	IsFinalised bool
 }
 
 // leaders returns the leading replica of each partition, or nil where no leader has answered.
@@ -118,6 +121,14 @@ func Decide(s *Survey) Report {
 			Remedy: fmt.Sprintf("`%s` removes it now.", shell.Holdfast("topic purge", s.Name))}, none, none)
 	}
 	r.Places = d.list
+	hasDeleted := slices.ContainsFunc(d.bounds, func(b meta.LogBounds) bool { return b.Start > 0 }) || len(s.Erased()) > 0
+	if r.Exists && !hasDeleted && len(r.Places)+len(r.Unknown) == 0 {
+		r.Notes = append(r.Notes, "No record of this topic has been trimmed, expired or compacted away.")
+	}
+	if !s.IsFinalised && len(r.Places) > 0 {
+		r.Notes = append(r.Notes, "The upgrade is not finalised, so backups keep what compaction has removed, and later deletions "+
+			"count too. Run `holdfast cluster upgrade`, and then erase again.")
+	}
 	return r
 }
 
@@ -139,9 +150,13 @@ func (d *decision) removedBelow(p kafka.PartitionIndex) kafka.Offset {
 }
 
 func (d *decision) addUntilTrimmed(kind Kind, detail string, p kafka.PartitionIndex, to kafka.Offset) {
-	d.add(Place{Kind: kind, Detail: detail, Offset: to, Remedy: fmt.Sprintf(
-		"They stay until retention has deleted all offsets below %d. `%s` deletes those now, including the records that are not deleted yet.",
-		to, shell.Holdfast("topic trim", d.Name).With("-p", p, "-o", to))}, none, p)
+	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", shell.Holdfast("topic trim", d.Name).With("-p", p, "-o", to),
+		units.Plural(max(to-d.boundsOf(p).Start, 0), "other record"))
+	if d.Topic.Mirror.IsCopying() {
+		now = "The topic is a mirror, so trim it at the source."
+	}
+	remedy := fmt.Sprintf("They stay until retention has deleted all offsets below %d. %s", to, now)
+	d.add(Place{Kind: kind, Detail: detail, Offset: to, Remedy: remedy}, none, p)
 }
 
 func (d *decision) replica(broker kafka.BrokerID, r Replica) {

@@ -17,6 +17,7 @@ type Report struct {
 	Places  []Place  `json:"places"`
 	Unknown []string `json:"unknown"`
 	NotSeen []string `json:"not_seen"`
+	Notes   []string `json:"notes,omitzero"`
 }
 
 // Place is one kind of copy, with the brokers and partitions that have it.
@@ -53,8 +54,9 @@ const (
 	RestorePoints  Kind = "restore-points"
 )
 
-var notSeen = []string{"other clusters and archives", "removed brokers", "derived and restored topics",
-	"a key in another partition than its tombstone", "disk snapshots", "a bucket's old versions", "blocks that a file system has freed"}
+var notSeen = []string{"other clusters and archives", "removed brokers", "derived, dead letter and restored topics",
+	"a value that consumers still get, as in another partition than its tombstone or in a topic that is not compacted",
+	"disk snapshots", "a bucket's old versions", "blocks that a file system has freed"}
 
 // placeKey identifies the places that differ only in their brokers, partitions and times.
 type placeKey struct {

@@ -45,7 +45,8 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 	}
 	image, now := s.Quorum.Image(), s.Broker.Confirmer().Stamp()
 	survey := &erasure.Survey{Name: call.Topic, CutOff: call.CutOff, Now: now, Topic: image.Served().TopicByName(call.Topic),
-		Deleted: slices.Collect(image.DeletedAs(call.Topic)), WipeDelay: datadir.WipeDelayMax}
+		Deleted: slices.Collect(image.DeletedAs(call.Topic)), WipeDelay: datadir.WipeDelayMax,
+		IsFinalised: image.FeatureLevel() >= meta.LevelRelease080}
 	present := now
 	if t := survey.Topic; t != nil && len(t.CutOffs) > 0 { // An earlier cut-off must not stand in, whatever the clocks say.
 		present = max(now, t.CutOffs[len(t.CutOffs)-1].At+1)
@@ -61,7 +62,7 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 			return r, nil
 		}
 		survey.CutOff = present // The present offsets also cover an earlier cut-off that has none.
-		return r, s.record(ctx, image, survey)
+		return r, s.record(ctx, survey)
 	}
 	short, cancel = context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -73,9 +74,9 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 }
 
 // record stores the survey's cut-off. Where that is not possible, later checks use the offsets of their own time.
-func (s *Service) record(ctx context.Context, image *meta.Image, survey *erasure.Survey) error {
+func (s *Service) record(ctx context.Context, survey *erasure.Survey) error {
 	bounds, leaderless := survey.Bounds()
-	if len(leaderless) > 0 || image.FeatureLevel() < meta.LevelRelease080 {
+	if len(leaderless) > 0 || !survey.IsFinalised {
 		return nil
 	}
 	_, err := s.Quorum.Submit(ctx, controller.NoteCutOff{CutOff: meta.CutOff{ID: survey.Topic.ID, At: survey.CutOff, Partitions: bounds}})

@@ -79,6 +79,7 @@
 //	produce_drops.go  what the book of signs hears of batches
 //	schemas.go        calls of the schema registry, and their rights
 //	drops_call.go     calls about it
+//	erasure_call.go   the calls of `topic erase`
 //	acks.go           acks.policy
 //	removed_settings.go  removed topic settings that still keep records
 //	retention_groups.go  what retention.groups changes for clients

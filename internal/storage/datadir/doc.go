@@ -84,6 +84,7 @@
 //	checkpoint.go giving journal space back
 //	index_lag.go  which logs write their index files at a checkpoint
 //	wipe.go       removed records leave the journal
+//	copies.go     all directories with records, for an erasure
 //	points.go     recovery points
 //	points_lost.go which logs lack theirs
 //	export.go     the same in Kafka's checkpoint files

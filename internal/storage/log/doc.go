@@ -118,6 +118,7 @@
 //	grant.go       the permit that every removal of records takes
 //	group_retention.go  what waits for the groups of retention.groups
 //	records_end.go  where the last record of a range ends
+//	remains.go      records in the files that no consumer gets
 //	removed_records.go  whether compaction has removed a record from a range
 //	skipped.go     counts of offsets without a record for a reader
 //	skipped_counts.go  what is remembered of them
