@@ -115,7 +115,8 @@ type replaceableBroker struct {
 	Reasons     []string `json:"reasons"`          // Reasons says why the broker cannot be stopped now.
 	Advice      []string `json:"advice,omitempty"` // Advice says how to resolve the Reasons.
 	// Pauses lists what halts whenever this broker is down, such as a topic with one replica.
-	Pauses []string `json:"waits_while_it_is_away"`
+	Pauses   []string `json:"waits_while_it_is_away"`
+	Warnings []string `json:"warnings,omitempty"` // Warnings says why the broker may not come back.
 }
 
 func (a *app) upgradeCheck(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
@@ -156,7 +157,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	for _, member := range cluster.Brokers {
 		id, v := int32(member.ID), cluster.CanReplace(member.ID)
 		b := replaceableBroker{ID: id, Version: cluster.Statuses[id].Version, Level: cmp.Or(levels.known[id], cluster.LevelOf(id)),
-			Away: member.Fenced, Replaceable: len(v.Reasons) == 0, Advice: v.Advice,
+			Away: member.Fenced, Replaceable: len(v.Reasons) == 0, Advice: v.Advice, Warnings: v.Warnings,
 			Reasons: append([]string{}, v.Reasons...), Pauses: append([]string{}, v.Pauses...)}
 		s.Brokers, s.Replaceable = append(s.Brokers, b), s.Replaceable && b.Replaceable
 	}
@@ -206,6 +207,9 @@ func (a *app) printUpgradeState(s upgradeState) error {
 			}
 			for _, advice := range b.Advice {
 				notes = append(notes, "    to do: "+advice)
+			}
+			for _, w := range b.Warnings {
+				notes = append(notes, "  ! "+w)
 			}
 			for _, p := range b.Pauses {
 				notes = append(notes, fmt.Sprintf("  ! broker %d, while it is away: %s", b.ID, p))

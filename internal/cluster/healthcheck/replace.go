@@ -16,6 +16,8 @@ type Replacement struct {
 	Advice []string
 	// Pauses lists the outages that occur while the broker is stopped, no matter when that is.
 	Pauses []string
+	// Warnings lists the reasons why the broker may not come back.
+	Warnings []string
 }
 
 // topicsShown is the maximum number of topics that are listed for one kind of obstacle.
@@ -26,6 +28,8 @@ const topicsShown = 5
 func (c *Cluster) CanReplace(id kafka.BrokerID) (v Replacement) {
 	for _, o := range c.CanStop([]kafka.BrokerID{id}).Obstacles {
 		switch {
+		case o.concernsRestart:
+			v.Warnings = append(v.Warnings, o.Text+"; "+o.Advice)
 		case o.Severity == finding.Warning:
 		case !o.Permanent:
 			v.Reasons = append(v.Reasons, o.Text)

@@ -31,6 +31,8 @@ type Obstacle struct {
 	Advice   string
 	// Permanent is true if waiting cannot remove the obstacle, as with a topic that has only one replica.
 	Permanent bool
+	// concernsRestart is true for a warning that the member may not come back.
+	concernsRestart bool
 }
 
 // Worst returns the severity of the weightiest obstacle. If the result is Warning, the members may be stopped.
@@ -92,6 +94,7 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) StopResult {
 	j.links = newStopLinks(c)
 	j.checkUnknowns(c)
 	j.voters(c)
+	j.checkRestarts()
 	for _, p := range c.Partitions {
 		j.partition(p)
 	}
@@ -109,7 +112,8 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) StopResult {
 }
 
 func (j *stopChecker) add(k obstacleKind, format string, args ...any) {
-	j.Obstacles = append(j.Obstacles, Obstacle{k.severity, fmt.Sprintf(format, args...), k.advice, k.permanent})
+	j.Obstacles = append(j.Obstacles, Obstacle{Severity: k.severity, Text: fmt.Sprintf(format, args...), Advice: k.advice,
+		Permanent: k.permanent})
 }
 
 func (j *stopChecker) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
@@ -146,6 +150,16 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 			j.NonMembers = append(j.NonMembers, id)
 			const advice = "`holdfast cluster info` lists the brokers, `holdfast cluster controllers` the controllers"
 			j.add(obstacleKind{severity: finding.Problem, advice: advice}, "the cluster has no member with the id %d", id)
+		}
+	}
+}
+
+// checkRestarts warns of the members that would not find the others after a restart.
+func (j *stopChecker) checkRestarts() {
+	for _, id := range j.ids {
+		if b := j.members[id]; b.Has(finding.NameDenied) {
+			j.Obstacles = append(j.Obstacles, Obstacle{Severity: finding.Warning, Advice: "repair the DNS first", concernsRestart: true,
+				Text: b.name() + ` may not rejoin after a restart: its DNS answers "no such host" for other brokers`})
 		}
 	}
 }

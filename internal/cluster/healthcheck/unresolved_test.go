@@ -27,3 +27,16 @@ func TestHealth_AFailedLookupLeavesPartitionsUnknown(t *testing.T) {
 		t.Errorf("reasons = %q, want the failed lookup first", h.Reasons())
 	}
 }
+
+func TestCanStop_WarnsOfABrokerThatWouldNotFindTheOthers(t *testing.T) {
+	c := wellOf(3, 3)
+	c.Brokers[2].Checks = []finding.Finding{finding.NameDenied.New("any words")}
+	for id, want := range map[kafka.BrokerID]int{1: 0, 3: 1} {
+		if v := c.CanStop([]kafka.BrokerID{id}); v.Worst() != finding.Warning || len(v.Obstacles) != want {
+			t.Errorf("broker %d: the obstacles are %+v, want %d warnings", id, v.Obstacles, want)
+		}
+		if v := c.CanReplace(id); len(v.Reasons) > 0 || len(v.Warnings) != want {
+			t.Errorf("broker %d: the replacement is %+v, want %d warnings and no refusal", id, v, want)
+		}
+	}
+}

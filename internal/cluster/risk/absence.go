@@ -51,6 +51,17 @@ func (m members) connectionFindings() []finding.Finding {
 		Commands: []string{"holdfast cluster connections"}})}
 }
 
+// nameFindings returns a finding if some members would not find the others after a restart.
+func (m members) nameFindings() []finding.Finding {
+	ids := m.where(func(x Member) bool { return x.LacksNames })
+	if len(ids) == 0 {
+		return nil
+	}
+	return []finding.Finding{finding.NameDenied.With(finding.Finding{Severity: finding.Warning,
+		Text: brokers(ids, "and") + " may not rejoin after a restart", Why: `the DNS answers "no such host" for other brokers`,
+		Fix: "repair the DNS before you restart a broker", Commands: []string{"holdfast cluster health"}})}
+}
+
 // Outage is the word for a way of being down, and a format for the advice that takes the brokers' names.
 type Outage struct{ Word, Advice string }
 

@@ -123,9 +123,8 @@ func newAssessment(c Cluster) *assessment {
 		}
 		a.domains = append(a.domains, p)
 	}
-	a.clusterFindings = append(a.clusterFindings, c.BackupFindings...)
+	a.clusterFindings = slices.Concat(a.clusterFindings, c.BackupFindings, a.members.connectionFindings(), a.members.nameFindings())
 	a.tierFindings = c.TierFindings
-	a.clusterFindings = append(a.clusterFindings, a.members.connectionFindings()...)
 	a.noteUnknownDomains()
 	a.assessVoters(c.NoController)
 	return a

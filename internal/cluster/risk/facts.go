@@ -52,6 +52,8 @@ type Member struct {
 	Outage Outage
 	// AtConnectionLimit is true if the member refuses new clients because it has reached max.connections.
 	AtConnectionLimit bool
+	// LacksNames is true if the member's DNS denies the names of other members.
+	LacksNames bool
 	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.
 	Temporary bool
 	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not

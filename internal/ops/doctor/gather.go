@@ -43,7 +43,7 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Unreliable: b.WhyUnreliable(), Facts: b.Facts, Down: b.State().IsOut(), Outage: b.State().Outage()}
 		x.Temporary = b.Has(finding.TemporaryDirectory) || b.Has(finding.VolatileFileSystem)
-		x.AtConnectionLimit = b.Has(finding.ConnectionLimit)
+		x.AtConnectionLimit, x.LacksNames = b.Has(finding.ConnectionLimit), b.Has(finding.NameDenied)
 		switch {
 		case b.Has(finding.DiskHangs):
 			x.Impairment = risk.DiskHangs
