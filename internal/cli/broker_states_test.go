@@ -181,15 +181,17 @@ func TestBrokerStates_AllFrontEndsAgree(t *testing.T) {
 		// console is set where the console sees something else, because it does not use the address for clients.
 		console string
 	}{
-		"serving":         {brokerScene{"itself", false, true}, "healthy", "", "", yes, allUp},
-		"refusing":        {brokerScene{"a balancer", false, true}, "answers the other brokers, but not this client", "", "", yes, allUp},
-		"unreachable":     {brokerScene{"nothing", false, true}, "The broker is running: check its advertised", "", "", yes, allUp},
-		"wrong address":   {brokerScene{"broker 2", false, true}, taken, "not at its address", "", notKnown, allUp},
-		"unresolved":      {brokerScene{"no name", false, false}, unresolved, "unresolved", "", notKnown, ""},
-		"unknown":         {brokerScene{"itself", false, false}, unreported, "", "", notKnown, ""},
-		"fenced":          {brokerScene{"itself", true, false}, "is running, but fenced", "fenced", "read the log of", no, "is fenced"},
-		"unresponsive":    {brokerScene{"silence", true, false}, unresponsive, "unresponsive", "restart", no, ""},
-		"down":            {brokerScene{"nothing", true, false}, down, "down", "start", no, ""},
+		"serving":       {brokerScene{"itself", false, true}, "healthy", "", "", yes, allUp},
+		"refusing":      {brokerScene{"a balancer", false, true}, "answers the other brokers, but not this client", "", "", yes, allUp},
+		"unreachable":   {brokerScene{"nothing", false, true}, "The broker is running: check its advertised", "", "", yes, allUp},
+		"wrong address": {brokerScene{"broker 2", false, true}, taken, "not at its address", "", notKnown, allUp},
+		"unresolved":    {brokerScene{"no name", false, false}, unresolved, "unresolved", "", notKnown, ""},
+		"unknown":       {brokerScene{"itself", false, false}, unreported, "", "", notKnown, ""},
+		"fenced":        {brokerScene{"itself", true, false}, "is running, but fenced", "fenced", "read the log of", no, "is fenced"},
+		"unresponsive":  {brokerScene{"silence", true, false}, unresponsive, "unresponsive", "restart", no, ""},
+		"down":          {brokerScene{"nothing", true, false}, down, "down", "start", no, ""},
+		"fenced, no name": {brokerScene{"no name", true, false}, "is fenced, and the DNS lookup of that name fails", "unresolved",
+			"check the DNS, and whether the process of", no, ""},
 		"down, in an ISR": {brokerScene{"nothing", false, false}, down, "down", "start", no, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,10 +13,12 @@ import (
 	"holdfast/internal/serving/report"
 )
 
-// examineFenced sets Listens, IsRunning and PassedLastProbe of a fenced broker. An open TCP connection shows nothing
+// examineFenced finds out what is at the address of a fenced broker. An open TCP connection shows nothing
 // of the broker, because a load balancer accepts connections for a dead one too.
 func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Broker) {
-	b.Listens = b.Address != "" && a.listens(b.Address)
+	if b.Address != "" {
+		b.Listens, b.LookupError = a.tryAddress(ctx, b.Address)
+	}
 	_, hasReported := s.Statuses[int32(b.ID)]
 	b.IsRunning = b.Listens && hasReported
 	b.PassedLastProbe = b.Listens && s.passedLastProbe(b.ID)

@@ -42,7 +42,8 @@ var (
 		Meaning: "Clients cannot reach the broker.",
 		Remedy:  "Correct `advertised.listeners`, and restart the broker."})
 	NameUnresolved = brokers.declare(Kind{Code: "name-unresolved", Severity: Problem,
-		Lines:   []string{"broker ... tells clients to connect to ..., but the DNS lookup of that name fails here"},
+		Lines: []string{"broker ... tells clients to connect to ..., but the DNS lookup of that name fails here",
+			"is fenced, and the DNS lookup"},
 		Meaning: "Clients on the command's machine cannot open new connections to the broker.",
 		Remedy:  "Repair the DNS. If the name is wrong, correct `advertised.listeners`."})
 	AddressTaken = brokers.declare(Kind{Code: "address-taken", Severity: Problem,

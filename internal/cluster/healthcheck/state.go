@@ -20,6 +20,7 @@ const (
 	Unresolved
 	Unknown
 	Fenced
+	FencedUnresolved
 	Unresponsive
 	Down
 )
@@ -43,6 +44,8 @@ var wordings = [...]struct {
 	Unknown: {"unknown", "", finding.NotChecked, "has not reported its state: %[2]s"},
 	Fenced: {"fenced", "read the log of %s; restart a broker that is frozen or stays fenced", finding.BrokerFenced,
 		"(%s) %s. Read its log before you replace its disk"},
+	FencedUnresolved: {"unresolved", "check the DNS, and whether the process of %s runs", finding.NameUnresolved, "(%s) is fenced, and " +
+		"the DNS lookup of that name fails here (%s). Check the DNS, and whether its process runs"},
 	Unresponsive: {"unresponsive", "restart %s if that lasts", finding.BrokerUnresponsive,
 		"(%[1]s) accepts connections but does not answer: it is paused, overloaded, or down behind a load balancer"},
 	Down: {risk.Stopped.Word, risk.Stopped.Advice, finding.BrokerDown, "(%s) is down: %s"},
@@ -63,6 +66,8 @@ func StateOf(b Broker) (_ State, evidence string) {
 	switch {
 	case b.Fenced && b.Unlisted:
 		return Down, "the others do not hear from it"
+	case b.Fenced && !b.Listens && b.LookupError != "":
+		return FencedUnresolved, b.LookupError
 	case b.Fenced && !b.Listens:
 		return Down, "nothing answers there"
 	case b.Fenced && b.IsRunning:

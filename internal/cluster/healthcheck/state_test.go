@@ -39,7 +39,8 @@ var stateTable = []struct {
 	kind    *finding.Kind
 }{
 	{". 1 1 . . . . . . .", healthcheck.Down, finding.BrokerDown},
-	{". 1 0 0 . . . . . .", healthcheck.Down, finding.BrokerDown},
+	{". 1 0 0 . . . 0 . .", healthcheck.Down, finding.BrokerDown},
+	{". 1 0 0 . . . 1 . .", healthcheck.FencedUnresolved, finding.NameUnresolved},
 	{". 1 0 1 1 . . . . .", healthcheck.Fenced, finding.BrokerFenced},
 	{". 1 0 1 0 1 . . . .", healthcheck.Fenced, finding.BrokerFenced},
 	{". 1 0 1 0 0 . . . .", healthcheck.Unresponsive, finding.BrokerUnresponsive},
