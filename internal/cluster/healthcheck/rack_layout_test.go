@@ -76,6 +76,7 @@ func TestVotersInOneRack(t *testing.T) {
 		"a single named voter":                {"aabc", "1", "134", "--set auto"},
 		"chosen well":                         {"aabc", "", "134", ""},
 		"dedicated controllers share a rack":  {"abcaab", "", "456", "--set 3,4,6"},
+		"one of the two in a rack is down":    {"abcAab", "", "456", "--set 3,5,6"},
 		"the same controllers, named":         {"abcaab", "456", "456", "--set 3,4,6"},
 		"the doctor's command was run":        {"abcaab", "346", "456", ""},
 		"the only other rack is down":         {"abCaab", "", "456", ""},

@@ -77,7 +77,8 @@ func VotersCommand(c Cluster, voters []kafka.BrokerID) string {
 
 // votersFix returns the advice or the command that fixes having too few voters, or too many on one host or rack.
 func (a *assessment) votersFix(voters []kafka.BrokerID) (advice string, commands []string) {
-	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
+	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.NeverVotes }))
+	wanted = slices.DeleteFunc(wanted, func(id kafka.BrokerID) bool { return !a.members.runs(id) || a.members[id].Unreliable != "" })
 	count := max(enoughVoters, len(voters))
 	chosen := sorted(a.members.spread(wanted, count))
 	if len(chosen) == 0 || len(exposures(ToStop(chosen, Majority(count)), finding.CanStop, a.domains)) > 0 {
