@@ -231,4 +231,19 @@ func TestBrokerStates_AllFrontEndsAgree(t *testing.T) {
 	}
 }
 
+func TestBrokerStates_NoNameResolves(t *testing.T) {
+	sizetest.Slow(t)
+	t.Parallel()
+	c := statusCluster{listed: []kmsg.MetadataResponseBroker{{Host: "no..name", Port: 9092}}}
+	c.topics = []kmsg.MetadataResponseTopic{topicOf("t", replicated(0, 0))}
+	address := c.start(t)
+	otherCauses := regexp.MustCompile(`no controller leads|ask again|DESCRIBE_CONFIGS|not all groups`)
+	for _, line := range []string{"cluster can-stop 0", "doctor"} {
+		r := hf(t, "", append(strings.Fields(line), "-b", address)...)
+		if r.code == 0 || !strings.Contains(r.out, "the DNS lookup of that name fails here") || otherCauses.MatchString(r.out) {
+			t.Errorf("%s exits with %d, and says\n%s\nwant a failure with the DNS as its only cause", line, r.code, r.out)
+		}
+	}
+}
+
 var callsDown = regexp.MustCompile(`(broker|leader|[0-9)]) (is|are) down|\bstart brokers? \d`)

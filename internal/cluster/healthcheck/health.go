@@ -236,7 +236,7 @@ func (h *Health) topic(partitions []Partition) {
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
 		leader := h.members[p.Leader]
-		if leader.isUnavailable() && !leader.State().IsOut() {
+		if leader.isOutOfReach() {
 			unknown = append(unknown, p.Partition)
 			continue
 		}

@@ -3,6 +3,7 @@ package healthcheck
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
@@ -119,6 +120,15 @@ func (b Broker) isUnavailable() bool {
 	state := b.State()
 	return state.IsOut() || !b.Counts() && (state == Unresolved || state == Unreachable) ||
 		state == WrongAddress && errors.Is(b.Silent, ErrNoAnswer)
+}
+
+// isOutOfReach reports whether the broker may be running, but no request has reached it because of its name or its address.
+func (b Broker) isOutOfReach() bool { return b.isUnavailable() && !b.State().IsOut() }
+
+// IsOutOfReach reports whether no broker was reached at its advertised address, although all may be running. Further
+// requests would only fail for the same reason.
+func (c *Cluster) IsOutOfReach() bool {
+	return len(c.Brokers) > 0 && !slices.ContainsFunc(c.Brokers, func(b Broker) bool { return !b.isOutOfReach() })
 }
 
 // describe returns the finding about a broker that is not serving, with `who` as its subject.

@@ -85,6 +85,12 @@ var unanswered = obstacleKind{severity: finding.Unknown, advice: "ask again; `ho
 // are.
 func (c *Cluster) CanStop(ids []kafka.BrokerID) StopResult {
 	j := stopChecker{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
+	if c.IsOutOfReach() {
+		for _, b := range c.Brokers {
+			j.addUnreported(b)
+		}
+		return j.StopResult
+	}
 	for _, b := range c.Brokers {
 		j.members[b.ID] = b
 		if !b.State().IsOut() && AvailabilityOf(b.Checks) == Available {
@@ -116,6 +122,15 @@ func (j *stopChecker) add(k obstacleKind, format string, args ...any) {
 		Permanent: k.permanent})
 }
 
+// addUnreported adds the obstacle for a member whose status is missing.
+func (j *stopChecker) addUnreported(b Broker) {
+	k := unanswered
+	if b.isOutOfReach() {
+		k.advice = "" // Asking again does not help, and the description has the advice.
+	}
+	j.add(k, "%s", b.describe(b.name()).Text)
+}
+
 func (j *stopChecker) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
 
 // isReplaced reports whether a member is fenced because its disk hangs, so that other brokers have already taken
@@ -142,7 +157,7 @@ func (j *stopChecker) checkUnknowns(c *Cluster) {
 	for _, b := range c.Brokers {
 		// The metadata may still show this unresponsive broker as live and in sync.
 		if !j.stops(b.ID) && !b.Fenced && !b.Counts() {
-			j.add(unanswered, "%s", b.describe(b.name()).Text)
+			j.addUnreported(b)
 		}
 	}
 	for _, id := range j.ids {

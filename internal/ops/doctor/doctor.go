@@ -15,35 +15,28 @@ import (
 // Survey gathers the facts about the named topics, or about all topics if none are named, including their
 // producers, groups, mirror links and backups. Without named topics, it also looks for failing logins.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
-	facts, endpoints, err := surveyTopics(ctx, a, adm, topics)
-	if err != nil {
-		return facts, err
-	}
-	addReaders(ctx, a, &facts, false)
-	if len(topics) == 0 {
-		facts.Advice = adviceOnLogins(ops.UserStatsAt(ctx, endpoints))
-	}
-	return facts, nil
+	return survey(ctx, a, adm, topics, true)
 }
 
 // SurveyWithoutGroups is the part of Survey whose cost does not grow with the number of groups or users.
 func SurveyWithoutGroups(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
-	facts, _, err := surveyTopics(ctx, a, adm, topics)
-	return facts, err
+	return survey(ctx, a, adm, topics, false)
 }
 
-// surveyTopics is SurveyWithoutGroups, and also returns the endpoints at which the brokers can be asked for more.
-func surveyTopics(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, []ops.Door, error) {
+func survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string, withGroups bool) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
-		return risk.Cluster{}, nil, err
+		return risk.Cluster{}, err
 	}
 	for _, name := range topics {
 		if err := m.Topics[name].Err; err != nil {
-			return risk.Cluster{}, nil, fmt.Errorf("topic %s: %w", display.Clean(name), err)
+			return risk.Cluster{}, fmt.Errorf("topic %s: %w", display.Clean(name), err)
 		}
 	}
 	facts := Gather(ctx, a.Client, &s.Cluster, m)
+	if s.IsOutOfReach() {
+		return facts, nil
+	}
 	if len(topics) == 0 {
 		facts.Topics = slices.DeleteFunc(facts.Topics, func(t risk.Topic) bool { return t.IsGone })
 	}
@@ -56,7 +49,13 @@ func surveyTopics(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []s
 	addMirrors(&facts, links, err)
 	problems, err := s.Backups(ctx, a)
 	addBackups(&facts, problems, err)
-	return facts, s.AdminEndpoints(), nil
+	if withGroups {
+		addReaders(ctx, a, &facts, false)
+	}
+	if withGroups && len(topics) == 0 {
+		facts.Advice = adviceOnLogins(ops.UserStatsAt(ctx, s.AdminEndpoints()))
+	}
+	return facts, nil
 }
 
 // OfTopic assesses the risks of one topic, without looking at its consumer groups.

@@ -27,6 +27,11 @@ func Gather(ctx context.Context, cl *kgo.Client, seen *healthcheck.Cluster, m ka
 	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen), Unknown: slices.Clone(seen.Unanswered),
 		NoController: seen.NoController || len(seen.Controllers) == 0 && healthcheck.NoController(seen.Brokers) != ""}
 	c.Broken = reach.BrokenOf(seen.BrokenLinks())
+	if seen.IsOutOfReach() {
+		c.Unknown = append(c.Unknown, "no broker was reached at its advertised address, so settings, clients, mirrors and backups "+
+			"were not checked")
+		return c
+	}
 	addSettings(ctx, cl, c.Topics)
 	if seen.Foreign {
 		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")

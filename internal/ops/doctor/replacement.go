@@ -2,11 +2,13 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
@@ -30,16 +32,22 @@ func SlowestReplacement(ctx context.Context, a *ops.Conn, facts risk.Cluster) (*
 			running = append(running, int32(m.ID))
 		}
 	}
+	if len(running) == 0 {
+		return nil, errors.New("no broker is known to be serving")
+	}
 	adm := kadm.NewClient(a.Client)
-	described, _ := adm.DescribeBrokerConfigs(ctx, running...) // The brokers that answer are enough for an estimate.
+	described, err := adm.DescribeBrokerConfigs(ctx, running...) // The brokers that answer are enough for an estimate.
 	var rates []int64
 	for _, settings := range described {
 		if rate, told := display.NumberOf(settings, config.MoveRateKey); told && rate > 0 {
 			rates = append(rates, rate)
 		}
 	}
-	if len(rates) == 0 {
+	if len(rates) == 0 && errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, fmt.Errorf("no broker reported %s, which needs DESCRIBE_CONFIGS on the cluster", config.MoveRateKey)
+	}
+	if len(rates) == 0 {
+		return nil, fmt.Errorf("no broker reported %s", config.MoveRateKey)
 	}
 	sizes := partitionSizes(ctx, adm, nil)
 	for i := range facts.Topics {
