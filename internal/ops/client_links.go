@@ -87,15 +87,15 @@ func (ls *Links) isAside(address string) bool {
 	return ls.clock.Now().Before(ls.aside[address])
 }
 
-// probe reports whether a broker answers at an address, and notes whether the probe timed out.
-func (ls *Links) probe(address string) bool {
+// probe returns what an address answers, and notes whether the probe timed out.
+func (ls *Links) probe(address string) Spoken {
 	began := clock.Real{}.Now()
-	answers := Probe(address, ls.to) != SpokenNothing
-	timedOut := !answers && clock.Real{}.Since(began) >= ProbeMax
+	said := Probe(address, ls.to)
+	timedOut := said == SpokenNothing && clock.Real{}.Since(began) >= ProbeMax
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	ls.timedOut[address] = timedOut
-	return answers
+	return said
 }
 
 func (ls *Links) hasTimedOut(address string) bool {

@@ -28,10 +28,12 @@ func (a *Conn) CurrentConfig() (ClientConfig, error) {
 	return a.FindConfig()
 }
 
-// listens reports whether some process accepts connections at an address.
-func (a *Conn) listens(address string) bool {
+func (a *Conn) secured() Secured {
 	if a.Config == nil {
-		return Listens(address)
+		return Secured{}
 	}
-	return a.Config.Secured.listens(address)
+	return a.Config.Secured
 }
+
+// listens reports whether some process accepts connections at an address.
+func (a *Conn) listens(address string) bool { return a.secured().listens(address) }

@@ -22,7 +22,7 @@
 //	client_probe.go       probing which protocol is spoken at an address
 //	survey.go             collecting the cluster state for `cluster health` and `upgrade-check`
 //	survey_fenced.go      whether a fenced broker is running
-//	survey_impostors.go   who answers at the advertised addresses, for a login with the broker secret
+//	survey_impostors.go   who answers at the advertised addresses, asked without TLS or a login
 //	survey_large.go       the survey of a large cluster, without listing all partitions
 //	survey_catchup.go     waiting until all brokers have applied the newest metadata
 //	survey_replicas.go    the state of each replica, for health, `can-stop` and `upgrade-check`

@@ -61,7 +61,9 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 				tries = 1
 			}
 			for try := 0; try < tries && !answers[i]; try++ {
-				answers[i] = a.Links.probe(Address(b.Host, b.Port))
+				said := a.Links.probe(addresses[i])
+				// Another broker's certificate would fail every request that the client happens to send there.
+				answers[i] = said != SpokenNothing && (said != SpokenRefusal || a.impostorAt(ctx, addresses[i], b.NodeID) == "")
 			}
 		})
 	}
@@ -128,8 +130,12 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		if x.Silent != nil || x.Relayed {
 			x.Listens, x.LookupError = a.tryAddress(ctx, x.Address)
 		}
-		if errors.Is(x.Silent, healthcheck.ErrNoAnswer) && a.Links != nil && a.Links.wasTurnedAway(x.Address) {
-			x.Listens = false // A load balancer does this for a dead broker.
+		if x.Listens && a.Links != nil && a.Links.wasTurnedAway(x.Address) {
+			if x.Impostor == "" && a.secured().TLS != nil {
+				x.Impostor = a.impostorAt(ctx, x.Address, b.NodeID)
+			}
+			// A load balancer turns clients away for a dead broker.
+			x.Listens = x.Impostor != "" || !errors.Is(x.Silent, healthcheck.ErrNoAnswer)
 		}
 		if x.Silent != nil && !x.Listens {
 			x.UnadvertisedAddress = a.unnamed(ctx, m.Brokers)
@@ -153,11 +159,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 // tryAddress reports whether something accepts connections at an address. If the DNS lookup of the host fails, it
 // returns the reason too.
 func (a *Conn) tryAddress(ctx context.Context, address string) (listens bool, lookupError string) {
-	var secured Secured
-	if a.Config != nil {
-		secured = a.Config.Secured
-	}
-	conn, err := secured.dialNetwork(context.WithoutCancel(ctx), "tcp", address)
+	conn, err := a.secured().dialNetwork(context.WithoutCancel(ctx), "tcp", address)
 	if lookup, isDNS := errors.AsType[*net.DNSError](err); isDNS {
 		return false, display.Clean(lookup.Err)
 	}

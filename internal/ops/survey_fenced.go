@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -27,10 +28,14 @@ func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Brok
 		return
 	}
 	began := clock.Real{}.Now()
-	switch Probe(b.Address, a.Config.Secured) {
+	said := Probe(b.Address, a.Config.Secured)
+	switch said {
 	case SpokenKafka:
-		b.IsRunning = !a.isOtherBrokerAt(ctx, b.Address, b.ID)
-		b.Listens = b.IsRunning
+		b.Impostor = a.otherBrokerAt(ctx, b.Address, b.ID)
+		b.Listens, b.IsRunning = b.Impostor == "", b.Impostor == ""
+	case SpokenRefusal:
+		b.Impostor = a.impostorAt(ctx, b.Address, int32(b.ID))
+		b.Listens = b.Impostor == ""
 	case SpokenNothing:
 		isSilent := clock.Real{}.Since(began) >= ProbeMax // Otherwise the connection has ended.
 		b.PassedLastProbe = b.PassedLastProbe && !isSilent
@@ -50,15 +55,18 @@ func (s *survey) passedLastProbe(id kafka.BrokerID) bool {
 	return false
 }
 
-// isOtherBrokerAt reports whether the broker that answers at an address gives another id than `id`.
-func (a *Conn) isOtherBrokerAt(ctx context.Context, address string, id kafka.BrokerID) bool {
+// otherBrokerAt is like impostorAt, but asks in the Kafka protocol, with the command's TLS and login.
+func (a *Conn) otherBrokerAt(ctx context.Context, address string, id kafka.BrokerID) string {
 	cl, err := kgo.NewClient(append(a.Config.Options(), kgo.SeedBrokers(address), kgo.RequestRetries(0))...)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, DoorAnswerMax)
 	defer cancel()
 	said, err := report.IntroductionRoute.Read(ctx, memberVia{AnyBroker, cl.SeedBrokers()[0]})
-	return err == nil && said.ClusterID != "" && said.Broker != id
+	if err != nil || said.ClusterID == "" || said.Broker == id {
+		return ""
+	}
+	return fmt.Sprintf("broker %d", said.Broker)
 }

@@ -27,11 +27,16 @@ func (a *Conn) markImpostors(ctx context.Context, endpoints []Door, m kadm.Metad
 		if at < 0 || d.IsShut() {
 			return
 		}
-		who, hasAnswered := a.whoAnswers(ctx, Address(m.Brokers[at].Host, m.Brokers[at].Port))
-		if hasAnswered && who != d.Broker {
-			d.impostor = fmt.Sprintf("broker %d", who)
-		}
+		d.impostor = a.impostorAt(ctx, Address(m.Brokers[at].Host, m.Brokers[at].Port), d.Broker)
 	})
+}
+
+// impostorAt names the other broker that answers at the address of broker `id`, or returns "".
+func (a *Conn) impostorAt(ctx context.Context, address string, id int32) string {
+	if who, hasAnswered := a.whoAnswers(ctx, address); hasAnswered && who != id {
+		return fmt.Sprintf("broker %d", who)
+	}
+	return ""
 }
 
 // whoAnswers returns the id that the broker at an address claims. It sends only the first message of the handshake between
@@ -40,7 +45,7 @@ func (a *Conn) whoAnswers(ctx context.Context, address string) (id int32, hasAns
 	const noBrokersID, responseBytesMax = math.MaxInt32, 16 << 10
 	ctx, cancel := context.WithTimeout(ctx, ProbeMax)
 	defer cancel()
-	conn, err := Secured{}.dialNetwork(ctx, "tcp", address)
+	conn, err := a.secured().dialNetwork(ctx, "tcp", address)
 	if err != nil {
 		return 0, false
 	}

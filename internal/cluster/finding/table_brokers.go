@@ -3,7 +3,7 @@ package finding
 // These kinds are in the section "Brokers and listeners".
 var (
 	BrokerDown = brokers.declare(Kind{Code: "broker-down", Severity: Problem,
-		Lines:   []string{"broker ... is down: nothing answers there"},
+		Lines:   []string{"broker ... is down: nothing answers there", "it is fenced, and ... answers at its address"},
 		Meaning: "The broker is not running.",
 		Remedy: "Start it. If its disk is lost, [replace the disk](../guide/disks.md#replace-a-disk-or-a-machine) or [retire the " +
 			"broker](../guide/grow.md#retire-a-broker)."})

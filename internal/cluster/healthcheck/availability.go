@@ -70,7 +70,7 @@ func (b Broker) WhyUnreliable() string {
 			return c.Text
 		}
 	}
-	if b.Silent != nil {
+	if b.Silent != nil || b.State() == WrongAddress {
 		return b.describe("it").Text
 	}
 	return ""

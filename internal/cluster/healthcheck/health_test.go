@@ -82,6 +82,8 @@ func TestHealth_Brokers(t *testing.T) {
 		want   []line
 	}{
 		{healthcheck.Broker{ID: 4, Fenced: true}, nil},
+		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Impostor: "broker 2"}, []line{{problem, "broker 4 (b:4) is down: " +
+			"it is fenced, and broker 2 answers at its address. Check its advertised.listeners before you start it"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4"},
 			[]line{{problem, "broker 4 (b:4) is down: nothing answers there"}}},
 		{healthcheck.Broker{ID: 4, Fenced: true, Address: "b:4", Listens: true}, []line{{problem,

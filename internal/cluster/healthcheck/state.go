@@ -69,6 +69,8 @@ func StateOf(b Broker) (_ State, evidence string) {
 		return Down, "the others do not hear from it"
 	case b.Fenced && !b.Listens && b.LookupError != "":
 		return FencedUnresolved, b.LookupError
+	case b.Fenced && !b.Listens && b.Impostor != "":
+		return Down, "it is fenced, and " + b.Impostor + " answers at its address. Check its advertised.listeners before you start it"
 	case b.Fenced && !b.Listens:
 		return Down, "nothing answers there"
 	case b.Fenced && b.IsRunning:

@@ -47,6 +47,9 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 	for _, b := range seen.Brokers {
 		x := risk.Member{ID: b.ID, Host: risk.HostOf(cmp.Or(b.Peer, b.Address)), OnlyController: b.OnlyController,
 			NeverVotes: b.NeverVotes, Unreliable: b.WhyUnreliable(), Facts: b.Facts, Down: b.State().IsOut(), Outage: b.State().Outage()}
+		if b.Impostor != "" && x.Host == risk.HostOf(b.Address) {
+			x.Host = "" // That is the other broker's host.
+		}
 		x.Temporary = b.Has(finding.TemporaryDirectory) || b.Has(finding.VolatileFileSystem)
 		x.AtConnectionLimit, x.LacksNames = b.Has(finding.ConnectionLimit), b.Has(finding.NameDenied)
 		switch {

@@ -20,3 +20,10 @@ func TestMembers_KnowWhoseDirectoryDoesNotLast(t *testing.T) {
 		}
 	}
 }
+
+func TestMembers_ATakenAddressSaysNothingOfTheHost(t *testing.T) {
+	seen := &healthcheck.Cluster{Brokers: []healthcheck.Broker{{ID: 3, Address: "b2:9092", Peer: "b2:9092", Impostor: "broker 2"}}}
+	if got := members(seen, kadm.Metadata{})[0]; got.Host != "" || got.Unreliable == "" {
+		t.Errorf("the host is %q and the doubt %q, want no host, and a doubt", got.Host, got.Unreliable)
+	}
+}
