@@ -118,9 +118,6 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		}
 		s.Brokers = append(s.Brokers, x)
 	}
-	fanout.Each(len(s.Brokers), len(s.Brokers), func(i int) { // In a silent zone, each broker takes the whole DialTimeout.
-		a.examineFenced(ctx, s, &s.Brokers[i])
-	})
 	for _, b := range m.Brokers {
 		if s.member(kafka.BrokerID(b.NodeID)) != nil {
 			continue // The broker was fenced after the metadata was read.
@@ -143,6 +140,14 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		s.Brokers = append(s.Brokers, x)
 	}
 	s.addUnlisted(why)
+	fanout.Each(len(s.Brokers), len(s.Brokers), func(i int) { // In a silent zone, each broker takes the whole DialTimeout.
+		switch b := &s.Brokers[i]; {
+		case b.Unlisted && !b.Counts():
+			b.Listens = b.Address != "" && a.seemsFrozen(b.Address)
+		case b.Fenced:
+			a.examineFenced(ctx, s, b)
+		}
+	})
 	s.addRegistrations()
 	s.addUnappliedDemotion()
 	if err == nil {

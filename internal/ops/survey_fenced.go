@@ -41,6 +41,10 @@ func (a *Conn) examineFenced(ctx context.Context, s *survey, b *healthcheck.Brok
 		b.PassedLastProbe = b.PassedLastProbe && !isSilent
 		b.Listens = isSilent || b.PassedLastProbe
 	}
+	// The client would still send requests there if it is a bootstrap address.
+	if a.Links != nil && (b.State() == healthcheck.Unresponsive || said == SpokenRefusal && b.Impostor != "") {
+		a.Links.Cut(b.Address, RequestTimeout)
+	}
 }
 
 // passedLastProbe reports whether a fenced broker has passed another member's last probe. A starting broker does so

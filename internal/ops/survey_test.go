@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/wire"
 )
@@ -58,5 +59,19 @@ func TestSkipUnresponsive_SkipsARefusalOfTLSOnlyByAnotherBroker(t *testing.T) {
 	a := &Conn{Client: cl, Links: NewLinks(clock.Real{}, Secured{TLS: &tls.Config{MinVersion: tls.VersionTLS12}})}
 	if got, want := a.SkipUnresponsive(t.Context()), []string{taken.String()}; !slices.Equal(got, want) {
 		t.Errorf("the skipped addresses are %v, want %v", got, want)
+	}
+}
+
+func TestExamineFenced_KeepsTheClientAwayFromAFrozenBroker(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	a := &Conn{Config: &ClientConfig{}, Links: NewLinks(clock.Real{}, Secured{})}
+	b := healthcheck.Broker{ID: 3, Address: l.Addr().String(), Fenced: true}
+	a.examineFenced(t.Context(), &survey{}, &b)
+	if isAside := a.Links.isAside(b.Address); b.State() != healthcheck.Unresponsive || !isAside {
+		t.Errorf("the broker is %s, and blocked: %t; want it unresponsive and blocked", b.State(), isAside)
 	}
 }

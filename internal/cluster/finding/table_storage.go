@@ -63,8 +63,8 @@ var (
 		Meaning: "The ISR is below `min.insync.replicas`.",
 		Remedy:  "Start the brokers that are down, or repair the network."})
 	LeaderUnwritable = partitions.declare(Kind{Code: "leader-unwritable", Severity: Problem,
-		Lines:   []string{"writes are refused: the leader cannot store records"},
-		Meaning: "Its disk is full, has failed or hangs.",
+		Lines:   []string{"writes are refused: the leader cannot store records", "the leader is unresponsive"},
+		Meaning: "Its disk is full, has failed or hangs, or the broker does not answer.",
 		Remedy:  "See the line about that broker."})
 	LeaderIsolated = partitions.declare(Kind{Code: "leader-isolated", Severity: Problem,
 		Lines:   []string{"writes are refused: the leader has no contact with the controller"},

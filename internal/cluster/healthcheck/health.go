@@ -232,7 +232,7 @@ func (h *Health) controllers(c *Cluster) {
 
 // topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
-	var leaderless, unknown, unwritable, suspended, behind []kafka.PartitionIndex
+	var leaderless, unknown, frozen, unwritable, suspended, behind []kafka.PartitionIndex
 	refusing := map[string][]kafka.PartitionIndex{} // The key is the result of belowMinISR.
 	for _, p := range partitions {
 		leader := h.members[p.Leader]
@@ -245,6 +245,8 @@ func (h *Health) topic(partitions []Partition) {
 		switch {
 		case p.Leader == kafka.NoBroker, leader.State() == Down && !leader.Fenced: // Only a controller can fence a dead leader.
 			leaderless = append(leaderless, p.Partition)
+		case leader.State() == Unresponsive && len(p.ISR) >= p.MinISR:
+			frozen = append(frozen, p.Partition)
 		// The leader cannot store records. The message about its broker explains why.
 		case (slices.Contains(h.absent, p.Leader) || p.leaderState().isAbsent()) && len(p.ISR) >= p.MinISR:
 			unwritable = append(unwritable, p.Partition)
@@ -268,7 +270,7 @@ func (h *Health) topic(partitions []Partition) {
 	}
 	h.Leaderless += len(leaderless)
 	h.Unknown += len(unknown)
-	h.Refusing += len(unwritable) + len(suspended)
+	h.Refusing += len(frozen) + len(unwritable) + len(suspended)
 	add := func(kind *finding.Kind, list []kafka.PartitionIndex, text string) {
 		if len(list) > 0 {
 			h.addOfTopic(kind, partitions[0].Topic, list, text)
@@ -287,6 +289,7 @@ func (h *Health) topic(partitions []Partition) {
 	for _, why := range slices.Sorted(maps.Keys(refusing)) {
 		add(finding.UnderMinISR, refusing[why], "writes are refused: "+why+stops)
 	}
+	add(finding.LeaderUnwritable, frozen, "writes and reads wait: the leader is unresponsive"+stops)
 	add(finding.LeaderUnwritable, unwritable, "writes are refused: the leader cannot store records"+stops)
 	add(finding.LeaderIsolated, suspended,
 		"writes are refused: the leader has no contact with the controller, and another leader may have been elected")

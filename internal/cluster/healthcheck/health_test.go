@@ -57,6 +57,8 @@ func TestHealth_Partitions(t *testing.T) {
 		{"without a controller the metadata goes on naming brokers that are gone", gone, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)),
 			1, 1, 2, "topic t, partition 1: no leader, writes and reads wait; " +
 				"topic t, partition 0: writes are refused: 1 replica in sync, but min.insync.replicas is 2 (missing: broker 2, 3)"},
+		{"the leader is frozen", []healthcheck.Broker{{ID: 1, Silent: healthcheck.ErrNoAnswer, Listens: true}}, numbered(part(1, 1, 2, 3)),
+			0, 1, 1, "topic t, partition 0: writes and reads wait: the leader is unresponsive"},
 		{"the leader's disk is full", full, numbered(part(1, 1, 2, 3), part(2, 1, 2, 3)), 0, 1, 2,
 			"topic t, partition 0: writes are refused: the leader cannot store records; " +
 				"topic t, partition 1: a replica is not in sync; writes go on"},

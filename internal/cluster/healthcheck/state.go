@@ -65,6 +65,8 @@ func (s State) Outage() risk.Outage { return risk.Outage{Word: s.String(), Advic
 func StateOf(b Broker) (_ State, evidence string) {
 	isGone := b.Silent != nil && !b.Listens
 	switch {
+	case b.Unlisted && b.Listens && !b.Counts():
+		return Unresponsive, ""
 	case b.Fenced && b.Unlisted:
 		return Down, "the others do not hear from it"
 	case b.Fenced && !b.Listens && b.LookupError != "":
@@ -79,7 +81,7 @@ func StateOf(b Broker) (_ State, evidence string) {
 		return Fenced, "is fenced and has not answered, but passed another broker's last probe: it may be starting, or have just stopped"
 	case b.Fenced:
 		return Unresponsive, ""
-	case b.Unlisted && b.Silent != nil: // Its address was not tested, because only other brokers can reach it.
+	case b.Unlisted && b.Silent != nil: // A failed connection says nothing, because only other brokers need to reach it.
 		return Unknown, b.Silent.Error()
 	case b.Impostor != "" && !isGone:
 		return WrongAddress, b.Impostor

@@ -38,7 +38,8 @@ var stateTable = []struct {
 	state   healthcheck.State
 	kind    *finding.Kind
 }{
-	{". 1 1 . . . . . . .", healthcheck.Down, finding.BrokerDown},
+	{". 1 1 0 . . . . . .", healthcheck.Down, finding.BrokerDown},
+	{". 1 1 1 . . . . . .", healthcheck.Unresponsive, finding.BrokerUnresponsive},
 	{". 1 0 0 . . . 0 . .", healthcheck.Down, finding.BrokerDown},
 	{". 1 0 0 . . . 1 . .", healthcheck.FencedUnresolved, finding.NameUnresolved},
 	{". 1 0 1 1 . . . . .", healthcheck.Fenced, finding.BrokerFenced},
@@ -52,7 +53,8 @@ var stateTable = []struct {
 	{"r 0 . 0 . . 0 1 . .", healthcheck.Unresolved, finding.NameUnresolved},
 	{"r 0 . . . . 1 . . .", healthcheck.WrongAddress, finding.AddressTaken},
 
-	{"s 0 1 . . . . . . .", healthcheck.Unknown, finding.NotChecked},
+	{"s 0 1 0 . . . . . .", healthcheck.Unknown, finding.NotChecked},
+	{"s 0 1 1 . . . . . .", healthcheck.Unresponsive, finding.BrokerUnresponsive},
 	{"s 0 0 0 . . . 0 0 .", healthcheck.Down, finding.BrokerDown},
 	{"s 0 0 0 . . . 0 1 .", healthcheck.Unreachable, finding.AddressUnreachable},
 	{"s 0 0 0 . . . 1 . .", healthcheck.Unresolved, finding.NameUnresolved},

@@ -33,7 +33,8 @@ type Broker struct {
 	// Silent explains why the broker's status could not be obtained. It is nil if the broker reported its status.
 	Silent error
 	// Listens is true if something that may be the broker accepts connections at its address. It is tested only for
-	// brokers that are fenced, are relayed or report no status.
+	// brokers that are fenced, are relayed or report no status. For an unlisted one, it is true only if the
+	// connection was left in silence.
 	Listens bool
 	// IsRunning is true if a fenced broker that listens has answered this command, directly or through another member.
 	IsRunning bool

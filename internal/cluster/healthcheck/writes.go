@@ -30,8 +30,9 @@ func (p *Partition) Stopped() string {
 	case len(p.ISR) < p.MinISR:
 		return fmt.Sprintf("writes are refused (NOT_ENOUGH_REPLICAS): %d in sync, min.insync.replicas is %d%s", len(p.ISR), p.MinISR,
 			p.describeCauses(func(r Replica) bool { return !r.InSync }))
-	case leader.BrokerState == Down:
-		return "writes and reads wait: the leader is down, and no other has been elected yet" + p.describeCauses(down)
+	case down(leader):
+		return fmt.Sprintf("writes and reads wait: the leader is %s, and no other has been elected yet%s", leader.BrokerState,
+			p.describeCauses(down))
 	case p.Suspended:
 		return fmt.Sprintf("writes are refused (NOT_LEADER_OR_FOLLOWER): broker %d has no contact with the controller, and another "+
 			"leader may have been elected%s", p.Leader, p.describeCauses(down))

@@ -78,7 +78,7 @@ func members(seen *healthcheck.Cluster, m kadm.Metadata) (list []risk.Member) {
 		x := &list[at]
 		x.Votes = true
 		switch {
-		case voter.Up && !voter.Stranded:
+		case voter.Up && !voter.Stranded, x.Down:
 		case x.OnlyController:
 			x.Down, x.Outage = true, risk.Stopped
 		case x.Unreliable == "":
