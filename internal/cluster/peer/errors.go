@@ -3,6 +3,7 @@ package peer
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -43,7 +44,8 @@ func (e *UnreachableError) Error() string {
 	if e.Address != "" {
 		who += " at " + e.Address
 	}
-	return fmt.Sprintf("connect to %s: %v", who, e.Cause)
+	// Cause may join the errors of several addresses, one on each line.
+	return strings.ReplaceAll(fmt.Sprintf("connect to %s: %v", who, e.Cause), "\n", "; ")
 }
 
 // Unwrap gives the cause.
