@@ -192,7 +192,8 @@ func TestBrokerStates_AllFrontEndsAgree(t *testing.T) {
 		"down":          {brokerScene{"nothing", true, false}, down, "down", "start", no, ""},
 		"fenced, no name": {brokerScene{"no name", true, false}, "is fenced, and the DNS lookup of that name fails", "unresolved",
 			"check the DNS, and whether the process of", no, ""},
-		"down, and taken": {brokerScene{"broker 2", true, false}, "broker 2 answers at its address", "down", "start", no, "Brokers up 2 of 3"},
+		"down, and taken": {brokerScene{"broker 2", true, false}, "broker 2 answers at its address", "down", "start", no,
+			"Brokers up 2 of 3"},
 		"down, in an ISR": {brokerScene{"nothing", false, false}, down, "down", "start", no, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

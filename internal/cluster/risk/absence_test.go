@@ -42,7 +42,8 @@ func TestAssess_ReportsWhatHealthReports(t *testing.T) {
 		level  finding.Severity
 	}{
 		finding.UnreadRecords: {func(_ *risk.Cluster, _ *risk.Topic, p *risk.Partition) { p.RefusesFor = "group g" }, finding.Stopped},
-		finding.NameDenied:    {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].LacksNames = true }, finding.Warning},
+		finding.NameDenied: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].LacksNames = true },
+			finding.Warning},
 		finding.ConnectionLimit: {func(c *risk.Cluster, _ *risk.Topic, _ *risk.Partition) { c.Members[1].AtConnectionLimit = true },
 			finding.Warning},
 	} {
