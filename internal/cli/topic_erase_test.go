@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"encoding/json"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -63,7 +64,8 @@ func TestTopicErase_DoesNotWaitForAnOpenTransaction(t *testing.T) {
 // No restore point knows the topic by the name under which it is purged.
 func TestTopicErase_OfATopicThatWasUndeletedUnderAnotherName(t *testing.T) {
 	t.Parallel()
-	addr := broker(t, "--set", "archive.url="+t.TempDir())
+	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "--set", "archive.url="+t.TempDir())
+	t.Cleanup(func() { end(t, cmd) })
 	at := func(input, line string) result { return hf(t, input, append(strings.Fields(line), "-b", addr)...) }
 	at("", "archive init").want(t, 0)
 	at("", "topic create first -p 1").want(t, 0)
@@ -73,5 +75,5 @@ func TestTopicErase_OfATopicThatWasUndeletedUnderAnotherName(t *testing.T) {
 		at("", line).want(t, 0)
 	}
 	at("", "topic erase second").want(t, 10, "the store has objects of a purged topic")
-	at("", "topic erase third --check").wantNot(t, "the store has objects")
+	at("", "topic erase third --check").without(t, "the store has objects")
 }
