@@ -101,7 +101,8 @@ func (t *privateTopic) write(ctx context.Context, dice *rand.Rand) {
 		return
 	}
 	for ctx.Err() == nil {
-		c := t.site.producer(append([]kgo.Opt{kgo.TransactionalID(t.topic), kgo.TransactionTimeout(10 * time.Second)}, t.producerOptions...)...)
+		c := t.site.producer(append([]kgo.Opt{kgo.TransactionalID(t.topic), kgo.TransactionTimeout(10 * time.Second)},
+			t.producerOptions...)...)
 		writer := t.newWriter()
 		for ctx.Err() == nil {
 			entries, err := t.transact(c, writer, dice)

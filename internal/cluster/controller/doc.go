@@ -127,7 +127,7 @@
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
 //	archive_renewal.go   requests for a new upload after `topic compact`
-//	cutoff.go            the offsets at the start of an erasure
+//	cutoff.go            the offsets and names that an erasure needs
 //	restore_skips.go         the offsets that a restore gives up
 //	tier_attach.go, tier_claim.go, tier_hazard.go  tiered partitions in restores and recoveries; in claims; lifecycle rules
 //	point_expiry.go, damaged_objects.go  which points expire; which are damaged

@@ -166,6 +166,8 @@ type RemovePoint struct{ Number int64 }
 type Retired struct {
 	ID    kafka.TopicID
 	Since int64
+	// Name is the last name of a topic that was once undeleted, and otherwise empty. It requires LevelRelease080.
+	Name string
 }
 
 // backups holds the archive state of a metadata image.

@@ -26,7 +26,6 @@ func (*Retired) Kind() Kind { return KindRetired }
 func (*Restore) Kind() Kind { return KindRestore }
 
 func (*RemovePoint) version() uint8 { return 1 }
-func (*Retired) version() uint8     { return 1 }
 
 func (a *Archive) version() uint8 {
 	if a.Hazard != "" {
@@ -181,10 +180,30 @@ func decodeRemovePoint(_ uint8, r *bin.Reader) *RemovePoint {
 	return &RemovePoint{Number: natural(r)}
 }
 
-func (t *Retired) body(dst []byte) []byte { return appendNaturals(bin.AppendUUID(dst, t.ID), t.Since) }
+func (t *Retired) version() uint8 {
+	if t.Name != "" {
+		return 2
+	}
+	return 1
+}
 
-func decodeRetired(_ uint8, r *bin.Reader) *Retired {
-	return &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
+func (t *Retired) body(dst []byte) []byte {
+	dst = appendNaturals(bin.AppendUUID(dst, t.ID), t.Since)
+	if t.Name != "" {
+		dst = bin.AppendString(dst, t.Name, true)
+	}
+	return dst
+}
+
+func decodeRetired(version uint8, r *bin.Reader) *Retired {
+	t := &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
+	if version >= 2 {
+		t.Name = text(r, textMax)
+	}
+	if r.OK() && t.version() != version {
+		r.Fail(errValue)
+	}
+	return t
 }
 
 func (x *Restore) body(dst []byte) []byte {

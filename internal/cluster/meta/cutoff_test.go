@@ -12,7 +12,8 @@ func cutOffAt(hour int) *meta.CutOff {
 }
 
 func TestCutOff_Golden(t *testing.T) {
-	golden(t, "cut-off", map[string]meta.Record{"cut-off": cutOffAt(500_000)})
+	golden(t, "cut-off", map[string]meta.Record{"cut-off": cutOffAt(500_000),
+		"retired-named": &meta.Retired{ID: topicID(1), Since: 7, Name: "orders"}})
 }
 
 func TestCutOff_TheLastOfEachDayIsKept(t *testing.T) {

@@ -93,7 +93,7 @@ var kinds = map[Kind]kindSpec{
 	KindManifest:         newKind("manifest", decodeManifest, ofBackup, LevelArchive, LevelSound, LevelTiering, LevelRelease080),
 	KindPoint:            newKind("point", decodePoint, ofBackup, LevelArchive, LevelSound),
 	KindRemovePoint:      newKind("remove-point", decodeRemovePoint, ofBackup, LevelArchive),
-	KindRetired:          newKind("retired", decodeRetired, ofBackup, LevelArchive),
+	KindRetired:          newKind("retired", decodeRetired, ofBackup, LevelArchive, LevelRelease080),
 	KindRestore:          newKind("restore", decodeRestore, (*applier).applyRestore, LevelArchive, LevelSound, LevelTiering),
 	KindBrokenLinks:      newKind("broken-links", decodeBrokenLinks, (*applier).applyBrokenLinks, LevelReach),
 	KindWalk:             newKind("walk", decodeWalk, ofBackup, LevelSound),

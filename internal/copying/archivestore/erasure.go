@@ -46,7 +46,8 @@ func (c ErasureCheck) Partitions(ctx context.Context, topic kafka.TopicID, erase
 	if err := parallel.Try(len(all), readsAtOnce, func(i int) error { return c.checkCurrent(ctx, all[i]) }); err != nil {
 		return nil, firstErased, err
 	}
-	current := slices.DeleteFunc(slices.Clone(all), func(p *checkedPartition) bool { return p.reference.Version == 0 || len(p.chunks) == 0 })
+	needsNoPoint := func(p *checkedPartition) bool { return p.reference.Version == 0 || len(p.chunks) == 0 }
+	current := slices.DeleteFunc(slices.Clone(all), needsNoPoint)
 	var err error
 	first := sort.Search(len(c.Points), func(i int) (isErased bool) {
 		if err == nil && len(current) > 0 {
@@ -80,19 +81,20 @@ func (c ErasureCheck) checkCurrent(ctx context.Context, p *checkedPartition) (er
 	if current.Manifest.Name != "" {
 		p.IsUncompacted, p.IsUntrimmed = m.Cleaned < p.erased.Cleaned || m.Reaped < p.erased.Reaped, m.Start < p.erased.Start
 	}
-	p.FirstChunkEnd, err = c.trimmedChunkEnd(ctx, p, current.Manifest)
+	p.FirstChunkEnd, err = c.trimmedChunkEnd(ctx, p, current.Manifest, p.erased.Start)
 	if !p.IsUncompacted && !p.IsUntrimmed && p.FirstChunkEnd == 0 {
 		p.reference = current
 	}
 	return err
 }
 
-// trimmedChunkEnd returns the end of a manifest's first chunk with later records if it also has trimmed ones, and otherwise 0.
-func (c ErasureCheck) trimmedChunkEnd(ctx context.Context, p *checkedPartition, manifest archive.Object) (kafka.Offset, error) {
+// trimmedChunkEnd returns the end of a manifest's first chunk that ends above `from` if it has trimmed records, and otherwise 0.
+func (c ErasureCheck) trimmedChunkEnd(ctx context.Context, p *checkedPartition, manifest archive.Object, from kafka.Offset) (
+	kafka.Offset, error) {
 	if manifest.Name == "" || p.erased.Start == 0 {
 		return 0, nil
 	}
-	e, err := c.ChunkFrom(ctx, p.id, manifest, p.erased.Start)
+	e, err := c.ChunkFrom(ctx, p.id, manifest, from)
 	if e.From >= p.erased.Start {
 		return 0, err
 	}
@@ -113,8 +115,8 @@ func (c ErasureCheck) tryReference(ctx context.Context, id meta.PointID, all []*
 		}
 	}
 	ends := make([]kafka.Offset, len(all))
-	err = parallel.Try(len(all), readsAtOnce, func(i int) (err error) {
-		ends[i], err = c.trimmedChunkEnd(ctx, all[i], topic.Partition(all[i].Partition).Manifest)
+	err = parallel.Try(len(all), readsAtOnce, func(i int) (err error) { // A point's manifest may begin below the point's From.
+		ends[i], err = c.trimmedChunkEnd(ctx, all[i], topic.Partition(all[i].Partition).Manifest, 0)
 		return err
 	})
 	if err != nil || slices.Max(ends) > 0 {
@@ -148,10 +150,12 @@ func (c ErasureCheck) checkOlder(ctx context.Context, p *checkedPartition) error
 // they had another name than `name`. It reads at most 256 restore points.
 func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID, error) {
 	const pointsMax = 256
-	isMissed := c.wasRemovedLately(name) // If no point has the name, the topic may have been undeleted under it.
 	ids, err := c.Topics(ctx)
 	ids = slices.DeleteFunc(ids, func(id kafka.TopicID) bool { return c.Image.TopicByID(id) != nil })
 	named := map[kafka.TopicID]bool{}
+	for r := range c.Image.Retired() { // Restore points may know only an earlier name.
+		named[r.ID] = r.Name == name
+	}
 	// A topic is in consecutive points, so those with the longest gaps between them are read first.
 	order := make([]int, len(c.Points))
 	for i := range order {
@@ -160,7 +164,7 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 	slices.SortStableFunc(order, func(x, y int) int { return bits.TrailingZeros(uint(y)) - bits.TrailingZeros(uint(x)) })
 	others := map[kafka.TopicID]bool{}
 	for batch := range slices.Chunk(order[:min(len(order), pointsMax)], readsAtOnce) {
-		if err != nil || !slices.ContainsFunc(ids, func(id kafka.TopicID) bool { return isMissed || !named[id] && !others[id] }) {
+		if err != nil || !slices.ContainsFunc(ids, func(id kafka.TopicID) bool { return !named[id] && !others[id] }) {
 			break
 		}
 		points := make([]*archive.Point, len(batch))
@@ -172,13 +176,12 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 			for _, t := range point.Body.Topics {
 				id := kafka.TopicID(t.ID)
 				named[id], others[id] = named[id] || t.Name == name, others[id] || t.Name != name
-				isMissed = isMissed && (t.Name != name || c.Image.TopicByID(id) != nil)
 			}
 		}
 	}
 	var purged []kafka.TopicID
 	for _, id := range ids {
-		if err == nil && (isMissed || named[id] || !others[id]) {
+		if err == nil && (named[id] || !others[id]) {
 			var hasObjects bool
 			if hasObjects, err = c.hasObjects(ctx, id); hasObjects {
 				purged = append(purged, id)
@@ -186,15 +189,6 @@ func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID,
 		}
 	}
 	return purged, err
-}
-
-// wasRemovedLately reports whether a topic with this name was removed after the oldest restore point began.
-func (c ErasureCheck) wasRemovedLately(name string) bool {
-	points := c.Image.Points()
-	return len(points) > 0 && slices.ContainsFunc(c.Image.Incidents(), func(x *meta.Incident) bool {
-		isRemoval := x.Cause == meta.TopicDeleted || x.Cause == meta.TopicPurged
-		return isRemoval && x.At >= points[0].Began && slices.Contains(x.Ranges, meta.WholeTopic(name))
-	})
 }
 
 // hasObjects reports whether a topic has any object. A store in a directory can keep empty directories.

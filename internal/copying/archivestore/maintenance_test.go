@@ -81,7 +81,7 @@ func TestMaintenancePageIsNoDamage(t *testing.T) {
 				s.Store = &gateway{Store: s.mem, from: from, to: to}
 				err := read()
 				if cause := objects.CauseOf(err); err != nil && cause != objects.Failed {
-					t.Fatalf("%s with a page for the calls %d to %d: got the cause %s (%v), want failed or none", name, from, to, cause, err)
+					t.Fatalf("%s with a page for the calls %d to %d: got %s (%v), want failed or none", name, from, to, cause, err)
 				}
 			}
 		}

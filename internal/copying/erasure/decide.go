@@ -85,7 +85,8 @@ func (s *Survey) Erased() map[kafka.PartitionIndex]Erased {
 type decision struct {
 	*Survey
 	placeList
-	bounds []meta.LogBounds
+	bounds  []meta.LogBounds
+	leading []*Replica
 	// trimTo has the end of the segments and chunks that hold both trimmed and later records.
 	trimTo map[kafka.PartitionIndex]kafka.Offset
 	again  string // again is the remedy of repeating the erasure.
@@ -98,6 +99,7 @@ func Decide(s *Survey) Report {
 		again: fmt.Sprintf("Run `%s`.", shell.Holdfast("topic erase", s.Name).With("--cut-off", FormatCutOff(s.CutOff)))}
 	var leaderless []kafka.PartitionIndex
 	d.bounds, leaderless = s.Bounds()
+	d.leading = s.leaders()
 	if len(leaderless) > 0 {
 		r.Unknown = append(r.Unknown, fmt.Sprintf("no leader has answered for %d of %d partitions, such as partition %d",
 			len(leaderless), len(d.bounds), leaderless[0]))
@@ -121,8 +123,8 @@ func Decide(s *Survey) Report {
 			Remedy: fmt.Sprintf("`%s` removes it now.", shell.Holdfast("topic purge", s.Name))}, none, none)
 	}
 	r.Places = d.list
-	hasDeleted := slices.ContainsFunc(d.bounds, func(b meta.LogBounds) bool { return b.Start > 0 }) || len(s.Erased()) > 0
-	if r.Exists && !hasDeleted && len(r.Places)+len(r.Unknown) == 0 {
+	hasDeleted := func(l *Replica) bool { return l == nil || max(l.Bounds.Start, l.SupersedeEnd, l.Reaped) > 0 }
+	if r.Exists && !slices.ContainsFunc(d.leading, hasDeleted) && len(r.Places)+len(r.Unknown) == 0 {
 		r.Notes = append(r.Notes, "No record of this topic has been trimmed, expired or compacted away.")
 	}
 	if !s.IsFinalised && len(r.Places) > 0 {
@@ -150,8 +152,12 @@ func (d *decision) removedBelow(p kafka.PartitionIndex) kafka.Offset {
 }
 
 func (d *decision) addUntilTrimmed(kind Kind, detail string, p kafka.PartitionIndex, to kafka.Offset) {
+	start := d.boundsOf(p).Start
+	if leader := d.leading[p]; leader != nil {
+		start = leader.Bounds.Start
+	}
 	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", shell.Holdfast("topic trim", d.Name).With("-p", p, "-o", to),
-		units.Plural(max(to-d.boundsOf(p).Start, 0), "other record"))
+		units.Plural(max(to-start, 0), "other record"))
 	if d.Topic.Mirror.IsCopying() {
 		now = "The topic is a mirror, so trim it at the source."
 	}
@@ -204,8 +210,9 @@ func (d *decision) compacted(broker kafka.BrokerID, r Replica, end kafka.Offset)
 			broker, r.Partition)
 	}
 	if c.LastTombstone != kafka.NoOffset && c.LastTombstone < end {
-		d.add(Place{Kind: LastTombstone, Detail: "a tombstone keeps its key while it is the partition's last record", Offset: c.LastTombstone,
-			Remedy: fmt.Sprintf("Write a record with another key to partition %d. %s", r.Partition, d.again)}, none, r.Partition)
+		d.add(Place{Kind: LastTombstone, Detail: "a tombstone keeps its key while it is the partition's last record",
+			Remedy: fmt.Sprintf("Write a record with another key to partition %d, for a mirror at its source. %s", r.Partition, d.again),
+			Offset: c.LastTombstone}, none, r.Partition)
 	}
 }
 
@@ -224,7 +231,8 @@ func (d *decision) broker(b Broker) {
 	}
 	for _, path := range b.SetAside {
 		d.add(Place{Kind: SetAside, Detail: path + " has records that no replica serves", Remedy: "It may have the only copy of " +
-			"other records. `holdfast doctor` says whether the broker will delete it; if not, delete it once you need none of them."}, b.ID, none)
+			"other records. `holdfast doctor` says whether the broker will delete it; if not, delete it once you need none of them."},
+			b.ID, none)
 	}
 	for _, p := range b.Uploads {
 		// The leader's upload extends or replaces the current manifest, which is checked. Any other may store older records.
@@ -251,8 +259,8 @@ func (d *decision) store() {
 			d.trimTo[p.Partition] = max(d.trimTo[p.Partition], p.FirstChunkEnd)
 		}
 		if p.HasOlder {
-			d.add(Place{Kind: RestorePoints, Detail: "older restore points or failed uploads have objects in the store", Until: s.OlderUntil,
-				Suspended: s.Suspended}, none, p.Partition)
+			d.add(Place{Kind: RestorePoints, Detail: "older restore points or failed uploads have objects in the store",
+				Until: s.OlderUntil, Suspended: s.Suspended}, none, p.Partition)
 		}
 	}
 	if s.Purged > 0 {

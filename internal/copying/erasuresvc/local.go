@@ -123,7 +123,8 @@ func (c *localCheck) copies(served map[string]bool) {
 		switch {
 		case served[x.Path] || !c.isTopic(x.ID) && (!c.isPurged(x.ID) || !hasName):
 		case x.InJournal:
-			c.answer.Errors = slices.Compact(append(c.answer.Errors, x.Path+" has records of a replica that is not open; see `holdfast doctor`"))
+			text := x.Path + " has records of a replica that is not open; see `holdfast doctor`"
+			c.answer.Errors = slices.Compact(append(c.answer.Errors, text))
 		case x.IsTrash:
 			c.answer.Trash = append(c.answer.Trash, x.Path)
 		default:

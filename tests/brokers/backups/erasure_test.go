@@ -344,7 +344,8 @@ func TestErasure_NeedsThePermissionToDeleteAndIsAudited(t *testing.T) {
 		root, ann, bob := as("root").Client, as("ann"), as("bob")
 		f.CreateTopic(root, "orders", 1, 1)
 		for user, operation := range map[string]kadm.ACLOperation{"User:ann": kadm.OpDelete, "User:bob": kadm.OpWrite} {
-			rule := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operation).Allow(user).AllowHosts("*")
+			rule := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(operation).
+				Allow(user).AllowHosts("*")
 			created, err := kadm.NewClient(root).CreateACLs(t.Context(), rule)
 			f.Must(err)
 			f.Must(created[0].Err)
