@@ -9,7 +9,7 @@
 //
 //  1. A group gets the series of all its topics or of none, and those of all its partitions or of none.
 //  2. No idle group takes the place of a group in use.
-//  3. While the groups do not change, neither does the choice. Nor does it change because groups commit in turn.
+//  3. While the groups do not change, neither does the choice. Nor does it change because groups in use commit in turn.
 //  4. The number of idle groups adds one comparison each to the work, and nothing to the memory.
 package groupseries
 
@@ -27,8 +27,9 @@ const (
 	inUseFor = 60 * 60 * 1000
 	// lastsFor is the time from its first to its last activity that a group without members needs to be in use.
 	lastsFor = 60 * 1000
-	// headStart is added to the last activity of a group that already has series, in milliseconds. Consumers
+	// headStart is added to the last activity of a group in use that already has series, in milliseconds. Consumers
 	// that commit without joining their groups would otherwise take the series from each other with every commit.
+	// Idle groups get none, or they would keep out a consumer that has just crashed in its first minute.
 	headStart = 15 * 60 * 1000
 	// idleShare is the divisor of a limit that gives the part which idle groups may take.
 	idleShare = 10
@@ -134,7 +135,7 @@ func rank(g *Group, now kafka.Timestamp, hasSeries map[string]bool) ranked {
 	if r.class == running {
 		r.at = now
 	}
-	if r.class != old && hasSeries[g.Name] {
+	if r.class >= lasting && hasSeries[g.Name] {
 		r.at += headStart
 	}
 	return r

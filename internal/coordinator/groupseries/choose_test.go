@@ -85,6 +85,26 @@ func TestChoose_ABurstOfNewGroupsDisplacesNoneThatWasRunning(t *testing.T) {
 	}
 }
 
+func TestChoose_AConsumerThatHasJustCrashedDisplacesOlderIdleGroups(t *testing.T) {
+	briefMember := func(name string, at kafka.Timestamp) Group {
+		return Group{Name: name, FirstAt: at, ActiveAt: at, HadMembers: true, Size: Size{Topics: 1, Offsets: 1}}
+	}
+	var groups []Group
+	for i := range 11 {
+		groups = append(groups, briefMember(fmt.Sprint(i), now-minute))
+	}
+	limit := Size{Topics: 100, Offsets: 100}
+	c := Choose(slices.Values(groups), limit, now, Choice{})
+	groups = append(groups, briefMember("crashed", now))
+	const want = "[0 1 10 2 3 4 5 6 7 crashed]"
+	for i := range 90 {
+		c = Choose(slices.Values(groups), limit, kafka.Timestamp(now+i*minute), c)
+		if got := fmt.Sprint(names(c.Shown)); got != want || !c.HasPartitions("crashed") {
+			t.Fatalf("after %d minutes: shown %s, with partitions %v; want %s for both", i, got, c.detailed, want)
+		}
+	}
+}
+
 // Flink and Spark commit without joining their groups.
 func TestChoose_GroupsThatCommitInTurnKeepTheirSeries(t *testing.T) {
 	var groups []Group
