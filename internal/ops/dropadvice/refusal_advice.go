@@ -26,8 +26,23 @@ func RefusalAdvice(all []drop.Refusal) []finding.Finding {
 	return append(refusalFindings(finding.OldProtocol, old), refusalFindings(finding.ClientDenied, denied)...)
 }
 
-// refusalFindings returns one finding for all clients of a user that are refused for the same reason. Every user gets
-// one finding before any gets a second, so that no user can hide the others by causing many refusals. No two findings
+// UsersInTurn returns the entries with every user's first one before any user's second, and so on. No user can then
+// hide the others in a shortened list by causing many refusals.
+func UsersInTurn[T any](all []T, userOf func(T) kafka.Principal) []T {
+	var turns [][]T
+	counts := map[kafka.Principal]int{}
+	for _, x := range all {
+		turn := counts[userOf(x)]
+		counts[userOf(x)]++
+		if turn == len(turns) {
+			turns = append(turns, nil)
+		}
+		turns[turn] = append(turns[turn], x)
+	}
+	return slices.Concat(turns...)
+}
+
+// refusalFindings returns one finding for all clients of a user that are refused for the same reason. No two findings
 // have the same text: further reasons of a client that is already named are only counted.
 func refusalFindings(kind *finding.Kind, all []drop.Refusal) (list []finding.Finding) {
 	type reason struct {
@@ -36,23 +51,21 @@ func refusalFindings(kind *finding.Kind, all []drop.Refusal) (list []finding.Fin
 	}
 	type refused struct {
 		Refusal // of the first client
+		user    kafka.Principal
 		clients map[drop.Requester]bool
-		turn    int // how many reasons of the same user come before it
 	}
 	var firsts []*refused
-	byReason, turns := map[reason]*refused{}, map[kafka.Principal]int{}
+	byReason := map[reason]*refused{}
 	for _, r := range all {
 		x := ExplainRefusal(r)
 		key := reason{r.User, x.Why}
 		if byReason[key] == nil {
-			byReason[key] = &refused{x, map[drop.Requester]bool{}, turns[r.User]}
+			byReason[key] = &refused{x, r.User, map[drop.Requester]bool{}}
 			firsts = append(firsts, byReason[key])
-			turns[r.User]++
 		}
 		byReason[key].clients[r.Requester] = true
 	}
-	slices.SortStableFunc(firsts, func(x, y *refused) int { return x.turn - y.turn })
-	for _, x := range firsts {
+	for _, x := range UsersInTurn(firsts, func(x *refused) kafka.Principal { return x.user }) {
 		if len(list) == refusalsShown {
 			break
 		}

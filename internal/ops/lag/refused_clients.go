@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
 )
 
@@ -33,7 +34,7 @@ func (s Source) FindRefused(ctx context.Context, list []Group) {
 	}
 }
 
-// applyRefusals keeps the refusals that concern the group.
+// applyRefusals keeps the refusals that concern the group, with the users in turn.
 func (g *Group) applyRefusals(all []drop.Refusal) {
 	for _, r := range all {
 		var concerns bool
@@ -52,6 +53,7 @@ func (g *Group) applyRefusals(all []drop.Refusal) {
 			g.Refused = append(g.Refused, r)
 		}
 	}
+	g.Refused = dropadvice.UsersInTurn(g.Refused, func(r drop.Refusal) kafka.Principal { return r.User })
 	if len(g.Refused) > 0 && g.History == nil { // A share group has a history only if there is something in it.
 		g.History = &clienthistory.Report{Events: []clienthistory.Event{}}
 	}

@@ -1,9 +1,11 @@
 package lag
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
 )
 
@@ -48,6 +50,26 @@ func TestCauses_OfClientsThatOtherBrokersRefuse(t *testing.T) {
 		}
 		if got, text := strings.Join(causes, ", "), strings.Join(texts, "\n"); got != c.causes || !strings.Contains(text, c.text) {
 			t.Errorf("%s: causes %q, want %q with %q:\n%s", name, got, c.causes, c.text, text)
+		}
+	}
+}
+
+func TestCauses_OneRefusedUserHidesNoOther(t *testing.T) {
+	var all []drop.Refusal
+	for i, user := range []kafka.Principal{"User:nobody", "User:nobody", "User:nobody", "User:nobody", "User:pipeline"} {
+		who := drop.Requester{User: user, ClientID: fmt.Sprint("client-", i), Host: "h2"}
+		all = append(all, drop.Refusal{RefusedRequest: drop.RefusedRequest{Requester: who, Permission: "READ", Group: "g"}})
+	}
+	g := stableGroup(at(0, 100))
+	g.Group = "g"
+	g.applyRefusals(all)
+	var evidence []string
+	for _, cause := range g.Causes() {
+		evidence = append(evidence, g.ExplainCause(cause).Evidence...)
+	}
+	for _, text := range []string{strings.Join(evidence, "\n"), g.LastRefusal()} {
+		if strings.Count(text, "of user nobody") != 2 || strings.Count(text, "of user pipeline") != 1 {
+			t.Errorf("want two clients of nobody and one of pipeline in:\n%s", text)
 		}
 	}
 }
