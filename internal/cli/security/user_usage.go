@@ -76,12 +76,18 @@ func keepUsers(stats *ops.UserStats, names []string) (uncounted []string, _ erro
 	if err != nil {
 		return nil, err
 	}
-	isOther := func(u userstats.User) bool { return !slices.Contains(chosen, u.Name) }
+	// The name "(others)" stands for the sum of the rest, and for a user of that name.
+	isOther := func(u userstats.User) bool {
+		return !slices.Contains(chosen, u.Name) && !slices.Contains(chosen, userstats.UserOf(u.Name))
+	}
 	stats.Users = slices.DeleteFunc(stats.Users, isOther)
 	for i := range stats.Brokers {
 		stats.Brokers[i].Users = slices.DeleteFunc(stats.Brokers[i].Users, isOther)
 	}
-	return slices.DeleteFunc(chosen, func(name string) bool { return slices.Contains(counted, name) }), nil
+	isCounted := func(name string) bool {
+		return slices.Contains(counted, name) || slices.Contains(counted, userstats.NameOf(name))
+	}
+	return slices.DeleteFunc(chosen, isCounted), nil
 }
 
 // usageGrid has a row for each user with a request, or with `byBroker` for each such user and broker.

@@ -17,7 +17,7 @@ func (a *API) UserStats() userstats.Report {
 	r.Broker = a.o.Self
 	for i := range r.Users {
 		u := &r.Users[i]
-		if u.Failing.Count > 0 && !a.hasPassword(u.Failing.Listener, u.Name) { // The user has been deleted since.
+		if u.Failing.Count > 0 && !a.hasPassword(u.Failing.Listener, userstats.UserOf(u.Name)) { // The user has been deleted since.
 			u.Failing = userstats.Failures{}
 		}
 	}

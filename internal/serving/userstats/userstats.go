@@ -31,6 +31,15 @@ func NameOf(user string) string {
 	return user
 }
 
+// UserOf is the inverse of NameOf.
+func UserOf(name string) string {
+	user := strings.TrimPrefix(name, "User:")
+	if NameOf(user) == name {
+		return user
+	}
+	return name
+}
+
 // Report is what one broker has counted.
 type Report struct {
 	Broker kafka.BrokerID `json:"broker"`

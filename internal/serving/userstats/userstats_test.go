@@ -11,6 +11,14 @@ var start = time.Date(2027, 1, 8, 9, 0, 0, 0, time.UTC)
 
 func minute(n int) time.Time { return start.Add(time.Duration(n) * time.Minute) }
 
+func TestUserOf_UndoesNameOf(t *testing.T) {
+	for _, user := range []string{"ann", "User:ann", "User:", "(others)", "User:(others)", "User:User:(others)"} {
+		if got := UserOf(NameOf(user)); got != user {
+			t.Errorf("the name %q belongs to user %q, want %q", NameOf(user), got, user)
+		}
+	}
+}
+
 func TestFailureLog(t *testing.T) {
 	var l FailureLog
 	expect := func(when string, now time.Time, count int64) {
