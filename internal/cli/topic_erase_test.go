@@ -2,7 +2,6 @@ package cli_test
 
 import (
 	"encoding/json"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -61,22 +60,29 @@ func TestTopicErase_DoesNotWaitForAnOpenTransaction(t *testing.T) {
 	b.run("", "topic erase people").want(t, 10, "a round waits for a transaction that is open")
 }
 
-func TestTopicErase_FindsTheRecordsInOlderRestorePoints(t *testing.T) {
+// The first point after a trim begins at the new log start, but may name the manifest from before it.
+func TestTopicErase_FindsTrimmedRecordsInOlderRestorePoints(t *testing.T) {
 	t.Parallel()
-	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "--set", "archive.url="+t.TempDir())
-	t.Cleanup(func() { end(t, cmd) })
-	at := func(input, line string) result { return hf(t, input, append(strings.Fields(line), "-b", addr)...) }
-	at("", "archive init").want(t, 0)
-	at("", "topic create first second trimmed -p 1").want(t, 0)
-	at("private\n", "produce first").want(t, 0)
-	at("private\n", "produce trimmed").want(t, 0)
-	for _, line := range []string{"archive point", "topic trim trimmed -o end --yes", "archive point", "archive point", "archive point",
-		"topic delete second --now --yes", "topic delete first --yes", "topic undelete first --as second", "topic delete second --now --yes"} {
-		at("", line).want(t, 0)
+	a := startArchived(t)
+	a.point()
+	a.run("topic trim orders -o end --yes").want(t, 0)
+	for range 2 {
+		a.point()
 	}
-	// The first point after the trim begins at the new log start, but may name the manifest from before it.
-	at("", "topic erase trimmed").want(t, 10, "older restore points")
-	// No point knows this topic by the name under which it was purged.
-	at("", "topic erase second").want(t, 10, "the store has objects of a purged topic")
-	at("", "topic erase third --check").without(t, "the store has objects")
+	await(t, "the backup has followed the trim", func() bool { return !strings.Contains(a.run("topic erase orders").out, "backup:") })
+	a.run("topic erase orders").want(t, 10, "older restore points")
+}
+
+// No restore point knows the topic by the name under which it is purged.
+func TestTopicErase_FindsATopicThatWasUndeletedUnderAnotherName(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.run("topic create sales").want(t, 0)
+	a.point()
+	for _, line := range []string{"topic delete sales --now --yes", "topic delete orders --yes", "topic undelete orders --as sales",
+		"topic delete sales --now --yes"} {
+		a.run(line).want(t, 0)
+	}
+	a.run("topic erase sales").want(t, 10, "the store has objects of a purged topic")
+	a.run("topic erase other --check").without(t, "the store has objects")
 }

@@ -19,7 +19,7 @@ func laterVersions() []Record {
 		&TopicRecord{OldProducers: 1}, &TopicRecord{Directory: "d"}, &Departure{Retains: true}, &Link{SourcePaused: true},
 		&Mirror{Since: 1}, &Archive{Hazard: "h"}, &Manifest{DamageCount: 1}, &Manifest{Kept: 1}, &Point{Read: 1},
 		&Restore{NoGroups: true}, &Restore{SkipsDamage: true}, &DamagedObject{Loss: 1}, &Incident{Empty: true},
-		&Manifest{Cleaned: 1},
+		&Manifest{Cleaned: 1}, &Retired{Name: "n"},
 		&TopicLifecycle{Lifecycle: Lifecycle{Deleted: &Deletion{Empty: true}}},
 	}
 	for fields, partitions := range map[PartitionFields][]PartitionRecord{
