@@ -71,9 +71,9 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
 }
 
-// corruptRereads is how often an invalid object is read again. If a gateway sends its page for a random share of the
-// requests, at most one intact object in 100,000 passes as corrupt.
-const corruptRereads = 8
+// An invalid object is read corruptRereads more times, each after markerReads reads of the small marker. If a gateway sends
+// its page for a random share of the requests, at most two intact objects in 100,000 pass as corrupt.
+const corruptRereads, markerReads = 2, 20
 
 // read is get for bytes that `validate` checks. It reports the object as Corrupt only if it keeps failing while the store
 // is seen to work, because a gateway may answer with a web page and the status 200.
@@ -89,24 +89,33 @@ func (a Archive) read(ctx context.Context, name string, from, most int, validate
 		return nil
 	}
 	err := attempt()
-	var hadMarker bool
 	for i := 0; i < corruptRereads && objects.CauseOf(err) == objects.Corrupt; i++ {
-		_, markerErr := a.readMarker(ctx)
-		hasMarker := markerErr == nil
-		if !hasMarker {
-			_, markerErr = a.Marker(ctx) // With the cause NoMarker, the store has listed the archive's restore points.
+		if err := a.checkSteady(ctx); err != nil {
+			return err
 		}
-		switch {
-		case markerErr != nil && objects.CauseOf(markerErr) != objects.NoMarker:
-			return markerErr
-		case hasMarker != (markerErr == nil), i > 0 && hasMarker != hadMarker:
-			return objects.Errorf(objects.Failed, "cannot read %s: the store returns %s intact only at times; check its gateways",
-				a.path(name), objects.Marker)
-		}
-		hadMarker = hasMarker
 		err = attempt()
 	}
 	return err
+}
+
+// checkSteady returns nil if the store returns the marker intact every time, or else lists the restore points every time.
+func (a Archive) checkSteady(ctx context.Context) error {
+	var hadMarker bool
+	for i := range markerReads {
+		_, err := a.readMarker(ctx)
+		hasMarker := err == nil
+		if !hasMarker {
+			_, err = a.Marker(ctx) // With the cause NoMarker, the store has listed the archive's restore points.
+		}
+		switch {
+		case err != nil && objects.CauseOf(err) != objects.NoMarker:
+			return err
+		case hasMarker != (err == nil), i > 0 && hasMarker != hadMarker:
+			return objects.Errorf(objects.Failed, "the store returns %s intact only at times; check its gateways", a.path(objects.Marker))
+		}
+		hadMarker = hasMarker
+	}
+	return nil
 }
 
 // names returns the names of the objects in a directory of the archive, without subdirectories.
