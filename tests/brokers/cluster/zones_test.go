@@ -145,7 +145,7 @@ func TestZones_TwoSitesWithAWitness(t *testing.T) {
 		z.SetForAll(z.client, "default.replication.factor", "4")
 		z.CreateTopic(z.client, "orders", int32(len(z.racks)), -1)
 		z.SetVoters(z.client, "1,2,4")
-		z.awaitWarning("racks", "gives it 2 of the 3 votes")
+		z.awaitWarning("racks", "it has 2 of the 3 votes")
 		z.SetVoters(z.client, "")
 		for _, site := range []byte("ab") {
 			z.work()
