@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -22,32 +25,43 @@ type cgroupLayout struct {
 
 var cgroupLayouts = []cgroupLayout{
 	{"/sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
-		regexp.MustCompile(`(?m)^\d+:memory:(.*)$`), regexp.MustCompile(`(?m)^rss (\d+)$`), true},
+		regexp.MustCompile(`(?m)^\d+:memory:(.*)$`), regexp.MustCompile(`(?m)^total_rss (\d+)$`), true},
 	{"/sys/fs/cgroup", "memory.max", "memory.current",
 		regexp.MustCompile(`(?m)^0::(.*)$`), regexp.MustCompile(`(?m)^anon (\d+)$`), false},
 }
 
-// cacheLimit is a memory cgroup that gives running brokers a page cache of a fixed size. The memory that they had before
-// stays charged to their former cgroup, and the limit grows with their heaps, so every system gets the same cache.
+// recycledBytes is the size of the page cache in which loads are measured. The cache is full, so each new page replaces
+// an old one, as on a server that has been running. On a virtual machine, the first use of a free page can cost more than
+// a broker's own work. A smaller cache would fill with Kafka's dirty pages before Linux begins to write them back.
+const recycledBytes = 3 << 30
+
+// cacheLimit is a memory cgroup that gives running processes, and those that they start, a page cache of a fixed size. The
+// memory that they had before stays charged to their former cgroup, and the limit grows with their heaps, so every system
+// gets the same cache.
 type cacheLimit struct {
 	cgroupLayout
-	cluster     *cluster
 	dir, former string
 	bytes       int64
+	filler      *os.File // sparse and deleted; reading it fills the cache with clean pages
+	fillerAt    int64    // no page is read twice, or Linux would keep it longer than the brokers' pages
 
 	stop      context.CancelFunc
 	following sync.WaitGroup
 	failure   error // of followHeaps
 }
 
-// limitCache moves the brokers into a new cgroup. The caller must call release.
-func (c *cluster) limitCache(ctx context.Context, bytes int64) (*cacheLimit, error) {
-	l := &cacheLimit{cluster: c, bytes: bytes}
+// limitCache moves the processes into a new cgroup. The caller must call release.
+func limitCache(ctx context.Context, bytes int64, pids ...int) (*cacheLimit, error) {
+	l := &cacheLimit{bytes: bytes}
 	if err := l.create(); err != nil {
 		return nil, fmt.Errorf("create a memory cgroup, which needs root: %w", err)
 	}
 	ctx, l.stop = context.WithCancel(ctx)
-	if err := errors.Join(l.setLimit(bytes), l.moveBrokers(l.dir)); err != nil {
+	err := l.setLimit(bytes)
+	for _, pid := range pids {
+		err = errors.Join(err, moveProcess(strconv.Itoa(pid), l.dir))
+	}
+	if err != nil {
 		return nil, errors.Join(err, l.release())
 	}
 	l.following.Go(func() { l.failure = l.followHeaps(ctx) })
@@ -81,11 +95,12 @@ func (l *cacheLimit) setLimit(bytes int64) error {
 	return os.WriteFile(filepath.Join(l.dir, l.limit), strconv.AppendInt(nil, bytes, 10), 0o600)
 }
 
-func (l *cacheLimit) moveBrokers(cgroup string) (err error) {
-	for _, p := range l.cluster.procs {
-		err = errors.Join(err, os.WriteFile(filepath.Join(cgroup, "cgroup.procs"), []byte(strconv.Itoa(p.PID())), 0o600))
+// moveProcess moves a process into a cgroup, unless the process has ended.
+func moveProcess(pid, cgroup string) error {
+	if err := os.WriteFile(filepath.Join(cgroup, "cgroup.procs"), []byte(pid), 0o600); !errors.Is(err, syscall.ESRCH) {
+		return err
 	}
-	return err
+	return nil
 }
 
 var firstNumber = regexp.MustCompile(`(\d+)`)
@@ -118,18 +133,56 @@ func (l *cacheLimit) followHeaps(ctx context.Context) error {
 	return nil
 }
 
-// checkFilled returns an error unless the brokers use nine tenths of the size of the cache.
+// fill takes up the free part of the cache. The benchmark's own process must be in the cgroup. A nil limit does nothing.
+func (l *cacheLimit) fill(ctx context.Context) (err error) {
+	if l == nil {
+		return nil
+	}
+	if l.filler == nil {
+		if l.filler, err = os.CreateTemp("", "holdfast-bench-filler-"); err != nil {
+			return err
+		}
+		if err := os.Remove(l.filler.Name()); err != nil {
+			return err
+		}
+	}
+	// Memory may become free meanwhile, while the files of the previous load are deleted.
+	return await(ctx, func(context.Context) error { return errors.Join(l.readFiller(), l.checkFilled()) })
+}
+
+// readFiller reads as many bytes as the cgroup has free.
+func (l *cacheLimit) readFiller() error {
+	limit, errLimit := l.number(l.limit, firstNumber)
+	used, errUsed := l.number(l.used, firstNumber)
+	free := max(limit-used, 0)
+	if err := errors.Join(errLimit, errUsed, l.filler.Truncate(l.fillerAt+free)); err != nil {
+		return err
+	}
+	part := io.NewSectionReader(l.filler, l.fillerAt, free)
+	l.fillerAt += free
+	_, err := io.Copy(io.Discard, part)
+	return err
+}
+
+// checkFilled returns an error unless nine tenths of the size of the cache are in use.
 func (l *cacheLimit) checkFilled() error {
 	used, err := l.number(l.used, firstNumber)
 	if err == nil && used < l.bytes/10*9 {
-		return fmt.Errorf("the writes have filled only %d of %d bytes of the memory limit: raise -records", used, l.bytes)
+		return fmt.Errorf("only %d of %d bytes of the page cache are filled: set TMPDIR to a disk, or raise -records", used, l.bytes)
 	}
 	return err
 }
 
-// release moves the brokers back, and deletes the cgroup.
+// release moves all processes back, and deletes the cgroup.
 func (l *cacheLimit) release() error {
 	l.stop()
 	l.following.Wait()
-	return errors.Join(l.failure, l.moveBrokers(l.former), os.Remove(l.dir))
+	pids, err := os.ReadFile(filepath.Join(l.dir, "cgroup.procs"))
+	for pid := range strings.FieldsSeq(string(pids)) {
+		err = errors.Join(err, moveProcess(pid, l.former))
+	}
+	if l.filler != nil {
+		err = errors.Join(err, l.filler.Close())
+	}
+	return errors.Join(l.failure, err, os.Remove(l.dir))
 }

@@ -108,13 +108,7 @@ func (c *client) measure(ctx context.Context, f *field, s *system, topic string,
 		return measurement{}, err
 	}
 	defer remove()
-	if c == javaLatency {
-		pause(ctx, time.Until(f.freed.Add(freedRest)))
-	} else {
-		defer func() { f.freed = time.Now() }()
-		err = touchFirst(ctx, count*clientRecord*f.brokers+256<<20)
-	}
-	if err == nil && c.reads {
+	if c.reads {
 		fill := []string{"prod", "-size", strconv.Itoa(clientRecord), "-linger", "5ms", "-warm", "0s", "-total", strconv.Itoa(count)}
 		_, err = f.kbenchOn(ctx, s, topic, partitions, fill)
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -35,7 +34,6 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 	if err != nil {
 		return measurement{}, err
 	}
-	defer func() { f.freed = time.Now() }()
 	defer remove()
 	fill := []string{"prod", "-size", "1024", "-linger", "5ms", "-warm", "0s", "-total", total}
 	if _, err := f.kbenchOn(ctx, s, history, r.partitions, fill); err != nil {
@@ -44,7 +42,6 @@ func (r row) coldReads(ctx context.Context, f *field, s *system, topic string) (
 	if _, err := evict(s.dir, history); err != nil {
 		return measurement{}, err
 	}
-	f.freed = time.Now()
 	line, err := f.load(ctx, s, topic+"-alone", r.partitions, args)
 	if err != nil {
 		return measurement{}, err

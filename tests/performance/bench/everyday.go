@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"holdfast/tests/harness/rig"
 )
@@ -49,7 +48,6 @@ func everydayRows() []row {
 func (r row) firstLatencies(ctx context.Context, f *field, s *system) (m measurement, err error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
-	pause(ctx, time.Until(f.freed.Add(freedRest)))
 	if err := f.volumes.limit(); err != nil {
 		return m, err
 	}
@@ -61,7 +59,6 @@ func (r row) firstLatencies(ctx context.Context, f *field, s *system) (m measure
 	}
 	defer func() {
 		f.end(c)
-		f.freed = time.Now()
 		for _, v := range f.volumes {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(v.Path(), dir)))
 		}

@@ -30,7 +30,6 @@ func historyRow() row {
 
 // readHistory fills a topic, reads it historyReads times, and returns the read with the median rate.
 func (r row) readHistory(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
-	defer func() { f.freed = time.Now() }()
 	old, busy := topic+"-old", topic+"-busy"
 	for _, t := range []rig.Topic{
 		{Name: old, Partitions: int32(r.partitions), Replicas: 1, Configs: s.configs}, // Only the leader serves the reads.
@@ -65,7 +64,7 @@ func (r row) readAfterBurst(ctx context.Context, f *field, s *system, old, busy 
 	if _, err := f.kbenchOn(ctx, s, busy, r.partitions, strings.Fields(writeRecords+burstRecords)); err != nil {
 		return measurement{}, err
 	}
-	// Evict last, so that the read gets the freed memory before the host takes it back (see touchFirst).
+	// Evict last, so that the read gets the freed memory before the host of a virtual machine takes it back.
 	if _, err := evict(s.dir, old); err != nil {
 		return measurement{}, err
 	}

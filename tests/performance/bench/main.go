@@ -14,7 +14,8 @@
 //	go run ./tests/performance/bench -rows prod1k,cons1k -systems holdfast -beside ./holdfast-before,./holdfast-older -print
 //	go run ./tests/performance/bench -rows prod16k100 -fs xfs   on another file system (disk.go)
 //
-// It needs root for its network namespace (network.go) and its file systems; -loopback -fs tmpdir does without.
+// It needs root for its network namespace (network.go), its memory cgroup (cache_limit.go) and its file systems;
+// -loopback -fs tmpdir does without.
 // Apache Kafka is fetched with Maven; where that fails, the report leaves it out and
 // says NOT SHOWN. Compare systems: absolute figures depend on the machine and the hour.
 package main
@@ -92,13 +93,6 @@ func main() {
 	flag.StringVar(&o.kbench, "kbench", "", "a ready build of the load generator; it is compiled when empty")
 	flag.IntVar(&o.tries, "tries", 1, "runs of one measurement while others, such as a loop device, use more than a quarter of a core")
 	flag.Parse()
-	if flag.Arg(0) == touchWord {
-		if err := touchMemory(flag.Arg(1)); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
-	}
 	if *systemList != "" {
 		o.systems = strings.Split(*systemList, ",")
 	}
@@ -199,6 +193,13 @@ func benchRows(ctx context.Context, o options, brokers int, rows []row) (err err
 		if err := f.measureDisk(ctx); err != nil {
 			return err
 		}
+	}
+	// The volumes stay outside the cgroup, whose reclaim waits for their writes.
+	if !o.loopback {
+		if f.cache, err = limitCache(ctx, recycledBytes, os.Getpid()); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, f.cache.release()) }()
 	}
 	r := newReport(o, f, f.runnable(rows))
 	err = r.all(ctx, f)
@@ -316,7 +317,7 @@ func roundTopic(block int, row row, s *system) string {
 
 // round measures a row once, while only the system s runs.
 func (f *field) round(ctx context.Context, row row, s *system, topic string) (measurement, error) {
-	if err := errors.Join(f.switchTo(ctx, s), f.syncData()); err != nil {
+	if err := errors.Join(f.switchTo(ctx, s), f.syncData(), f.cache.fill(ctx)); err != nil {
 		return measurement{}, err
 	}
 	return f.disks.during(func() (measurement, error) { return row.measure(ctx, f, s, topic) })

@@ -43,8 +43,7 @@ func replayRows() []row {
 				fromDisk,
 			}},
 		{name: "replaylater", title: "a second replay, five minutes or more after the first", replay: replayLater, partitions: 3,
-			about: "memory is not limited, and Holdfast " +
-				"[verifies the records again](../internals/decisions/0050-reads-from-the-disk.md).",
+			about: "Holdfast [verifies the records again](../internals/decisions/0050-reads-from-the-disk.md).",
 			figures: []figure{{rateLabel, "MB/s", "", nil}, {cpuLabel, "brokerCPUs/GB", "", nil}, {fromDisk.title, fromDisk.key, "", nil}}},
 		{name: "overflow", title: "a busy and a quiet topic beside a replay of twice the page cache", replay: replayOverflow, partitions: 1,
 			about: "the busy topic gets 2,000 records a second in 6 partitions, and the quiet one 100 in 100.",
@@ -63,7 +62,6 @@ func replayRows() []row {
 }
 
 func (r row) measureReplay(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
-	defer func() { f.freed = time.Now() }()
 	if r.replay == replayLater {
 		return r.replayPrepared(ctx, f, s, topic)
 	}
@@ -109,7 +107,7 @@ func (r row) replayInFullCache(ctx context.Context, f *field, s *system, topic s
 		return m, err
 	}
 	defer removeHistory()
-	limit, err := s.limitCache(ctx, cacheBytes)
+	limit, err := limitCache(ctx, cacheBytes, s.processIDs()...)
 	if err != nil {
 		return m, err
 	}

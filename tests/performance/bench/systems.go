@@ -74,6 +74,13 @@ func (c *cluster) add(addr string, proc *rig.Process) {
 	c.pids = strings.TrimPrefix(c.pids+","+strconv.Itoa(proc.PID()), ",")
 }
 
+func (c *cluster) processIDs() (ids []int) {
+	for _, p := range c.procs {
+		ids = append(ids, p.PID())
+	}
+	return ids
+}
+
 // overTLS has a load reach the system with TLS.
 func (s *system) overTLS(args []string) []string {
 	return slices.Concat(args, []string{"-addr", s.tls, "-ca", rig.Authority()})
@@ -114,7 +121,7 @@ type field struct {
 	warmed    string        // what became of the warm-up, as a sentence behind another
 	levelled  bool          // Kafka has stopped getting faster
 	warmTime  time.Duration // how long the warm-up took; 0 without one
-	freed     time.Time     // when a load ended last that filled much memory
+	cache     *cacheLimit   // nil with -loopback
 	tls       bool          // brokers get a listener with TLS, too
 }
 
@@ -395,21 +402,6 @@ func (f *field) load(ctx context.Context, s *system, topic string, partitions in
 	last := loads[len(loads)-1][0]
 	if s.maker != limitBroker && (last == "prod" || last == "sync") { // The other loads would read these records.
 		if err := s.awaitReplicas(ctx, topic, partitions); err != nil {
-			return "", err
-		}
-	}
-	bulk := last == "prod" || last == "cons" // the others need little memory
-	if bulk {
-		defer func() { f.freed = time.Now() }()
-	} else {
-		pause(ctx, time.Until(f.freed.Add(freedRest)))
-	}
-	if bulk && !s.retains { // with retention the same is used again and again
-		bytes := touchBytes
-		if slices.Contains(loads[0], "-batch") {
-			bytes = touchSmall
-		}
-		if err := touchFirst(ctx, bytes); err != nil {
 			return "", err
 		}
 	}

@@ -200,7 +200,6 @@ func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (spe
 	if w.tls {
 		args = s.overTLS(args)
 	}
-	f.freed = time.Time{} // Skip the usual pause before a load, because idle time warms nothing up.
 	line, err := f.load(ctx, s.withRetention().withTopicCodec(w.topicCodec), topic, cmp.Or(w.partitions, warmPartitions), args)
 	values := parse(line).values
 	if p50 := values["produce.p50"]; p50 > 0 {

@@ -17,10 +17,6 @@ const youngFirst, youngAll = 3, 12
 func (r row) firstSeconds(ctx context.Context, f *field, s *system) (measurement, error) {
 	ctx, cancel := context.WithTimeout(ctx, clientMax)
 	defer cancel()
-	// Touch the memory before the brokers start, or they would get that time to warm up.
-	if err := touchFirst(ctx, touchSmall); err != nil {
-		return measurement{}, err
-	}
 	c, err := f.launch(s, filepath.Join(f.dir, s.name+"-young"))
 	if err != nil {
 		return measurement{}, err
