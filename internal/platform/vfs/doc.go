@@ -26,6 +26,8 @@
 //
 //	vfs.go         the interfaces, flags and errors
 //	align.go       memory for Direct files
+//	direct.go      large writes to them
+//	direct_linux.go, direct_other.go  the same, for each system
 //	flushing.go   synchronous writes on macOS
 //	walk.go        small functions over any FS: ReadFile, WriteFile, SyncAll
 //	small.go       ReadSmall: ReadFile with fewer system calls

@@ -1,7 +1,5 @@
 package vfs
 
-import "maps"
-
 // memReadAhead is the number of bytes that the in-memory file system reads ahead after a simulated page cache miss.
 const memReadAhead = 128 << 10
 
@@ -12,6 +10,16 @@ func (c *memContent) evictClean() {
 		if c.dirty[i] == nil {
 			c.evicted[i] = true
 		}
+	}
+}
+
+// evict takes the pages of [off, off+n) out of the simulated page cache, as a direct write does.
+func (c *memContent) evict(off, n int64) {
+	if c.evicted == nil {
+		c.evicted = map[int64]bool{}
+	}
+	for i := off / BlockSize; i*BlockSize < off+n; i++ {
+		c.evicted[i] = true
 	}
 }
 
@@ -28,8 +36,11 @@ func (c *memContent) isResident(off, n int64) bool {
 // load brings the byte range [off, off+n) into the simulated page cache. If any page was missing, the next `ahead`
 // bytes are loaded too.
 func (c *memContent) load(off, n, ahead int64) {
-	if !c.isResident(off, n) {
-		maps.DeleteFunc(c.evicted, func(i int64, _ bool) bool { return i >= off/BlockSize && i*BlockSize < off+n+ahead })
+	if c.isResident(off, n) {
+		return
+	}
+	for i := off / BlockSize; i*BlockSize < off+n+ahead; i++ {
+		delete(c.evicted, i)
 	}
 }
 

@@ -360,6 +360,9 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 	}
 	if f.flag&DataSync == 0 {
 		f.m.wait(OpWrite, f.name, len(p))
+		if f.flag&Direct != 0 { // It waits for the disk like a sync, but makes nothing durable.
+			f.m.wait(OpSync, f.name, len(p))
+		}
 		n, _, err := f.put(p, off)
 		return n, pathError("write", f.name, err)
 	}
@@ -388,6 +391,9 @@ func (f *memFile) put(p []byte, off int64) (int, flight, error) {
 		return 0, flight{}, err
 	}
 	n := m.write(&f.node.memContent, p, off)
+	if f.flag&Direct != 0 {
+		f.node.evict(off, int64(n))
+	}
 	switch {
 	case step.interrupted:
 		return 0, flight{}, ErrCrashed

@@ -143,7 +143,8 @@ type Partition struct {
 	config       atomic.Pointer[config.Topic]
 	weak         weakAcks
 	flow         flow
-	faulty       *faulty // nil but in builds that plant faults
+	consumedAt   atomic.Int64 // when a consumer last read from this replica as a follower, in Unix nanoseconds
+	faulty       *faulty      // nil but in builds that plant faults
 	planted      Faults
 
 	lagMax   time.Duration

@@ -3,6 +3,7 @@ package partition
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -90,11 +91,24 @@ func checkEpoch(o Offsets, believed kafka.LeaderEpoch, fromFollower bool) kafka.
 // ReadForConsumer returns committed batches from the log or the store, and leaves out batches without records.
 func (p *Partition) ReadForConsumer(r ConsumerRead) ConsumerResult {
 	result := p.readLogOrStore(r)
+	if result.Offsets.Following && r.FromFollower {
+		p.consumedAt.Store(p.clock.Now().UnixNano())
+	}
 	if result.Range.Hollow && r.SkipsMarkers {
 		p.replaceWithMarker(&result)
 	}
 	p.countRead(result.Code)
 	return result
+}
+
+// consumersLinger is how long a follower expects more reads after a consumer's last one. Consumers fetch at least every
+// few seconds, also from an idle partition.
+const consumersLinger = time.Minute
+
+// servesConsumers reports whether consumers read from this follower, so that its records belong in the page cache.
+func (p *Partition) servesConsumers() bool {
+	at := p.consumedAt.Load()
+	return at != 0 && p.clock.Since(time.Unix(0, at)) < consumersLinger
 }
 
 // replaceWithMarker replaces a final batch without records by a synthetic marker at its last offset. librdkafka moves its

@@ -367,14 +367,17 @@ func (p *Partition) appendReceivedLocked(r *Replicated) error {
 		return fmt.Errorf("replicate %s-%d: the disk is below its reserve: %w", p.Topic(), p.id.Partition, log.ErrNoSpace)
 	}
 	c, now := p.config.Load(), p.outward.appendTime(p.clock.Now())
-	data := r.Records
+	data, appendRun := r.Records, p.log.AppendUncached
+	if p.servesConsumers() {
+		appendRun = p.log.AppendReplica
+	}
 	for headers := p.received; len(headers) > 0; {
 		n, size := 1, headers[0].Size()
 		for n < len(headers) && int64(size+headers[n].Size()) <= c.SegmentBytes {
 			size += headers[n].Size()
 			n++
 		}
-		span, err := p.log.AppendReplica(data[:size], headers[:n], now, r.Dates)
+		span, err := appendRun(data[:size], headers[:n], now, r.Dates)
 		if err != nil {
 			if !errors.Is(err, log.ErrNoSpace) && !p.log.MayRetry(err) {
 				p.failLocked(err)

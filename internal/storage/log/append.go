@@ -47,26 +47,34 @@ func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Times
 	if c := l.settings(); int64(len(data)) > c.SegmentBytes {
 		return Span{}, fmt.Errorf("append %d bytes to %s, where segment.bytes is %d: %w", len(data), l.dir, c.SegmentBytes, ErrTooLarge)
 	}
-	return l.append(data, headers, now, sums, Dates{})
+	return l.append(data, headers, now, sums, Dates{}, false)
 }
 
 // AppendReplica is Append for what another replica has appended before: it was
 // accepted, whatever segment.bytes is now. from are the dates that the records have there.
 func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return l.append(data, headers, now, Sums{}, from)
+	return l.append(data, headers, now, Sums{}, from, false)
 }
 
-func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums, from Dates) (Span, error) {
+// AppendUncached is AppendReplica for records that nobody is expected to read soon. Large ones bypass the page cache.
+func (l *Log) AppendUncached(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
+	return l.append(data, headers, now, Sums{}, from, true)
+}
+
+func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums, from Dates, isUncached bool) (Span, error) {
 	s, err := l.place(data, headers, now, from)
 	if err != nil {
 		return Span{}, err
 	}
 	at := s.position.size
-	if err := l.write(s, data); err != nil {
+	isStaged := isUncached && l.settings().Journaled && s.writer().shouldStage(len(data))
+	if err := l.write(s, data, isStaged); err != nil {
 		return Span{}, err
 	}
 	s.position.size += int64(len(data))
-	s.trust.noteWritten(at, s.position.size, l.uptime())
+	if !isStaged { // Otherwise a reader may get the bytes from the disk.
+		s.trust.noteWritten(at, s.position.size, l.uptime())
+	}
 	if !s.position.sums.addSummed(data, headers[0].CRC, sums) {
 		s.position.sums.add(data)
 	}
@@ -184,16 +192,19 @@ func (s *Segment) oldLocked(c *Config, now kafka.Timestamp) bool {
 	return c.SegmentMs > 0 && s.firstAppend != kafka.NoTimestamp && int64(now-s.firstAppend) > c.SegmentMs
 }
 
-// write puts data at the writer's position of s. Where that fails, the segment
-// is cut back to what it was, or the log goes offline.
-func (l *Log) write(s *Segment, data []byte) error {
+// write puts data at the writer's position of s, or stages it for a direct write if that is wanted and possible. Where
+// that fails, the segment is cut back to what it was, or the log goes offline.
+func (l *Log) write(s *Segment, data []byte, wantsStaging bool) error {
 	p, f := &s.position, s.writer()
 	var taken bool
 	var err error
-	if l.reserve(f.File, p, int64(len(data))) && l.settings().Journaled {
+	switch mayWait := l.reserve(f, p, int64(len(data)), wantsStaging) && l.settings().Journaled; {
+	case mayWait && wantsStaging:
+		taken, err = f.stage(data, p.size)
+	case mayWait:
 		taken, err = f.later(data, p.size)
-	} else {
-		err = f.flush() // apart from the write: what fails here has changed nothing
+	default:
+		err = f.flushTail() // apart from the write: what fails here has changed nothing
 	}
 	if err != nil {
 		err = fmt.Errorf("append to segment %s at %d: %w", s.name, p.size, err)
@@ -210,7 +221,7 @@ func (l *Log) write(s *Segment, data []byte) error {
 		return nil
 	}
 	err = fmt.Errorf("append to segment %s at %d: %w", s.name, p.size, err)
-	if cutErr := f.Truncate(p.size); cutErr != nil {
+	if cutErr := f.truncateTail(p.size); cutErr != nil {
 		l.fail(errors.Join(err, cutErr))
 		return err
 	}
@@ -285,11 +296,16 @@ func (s *segmentState) noteTime() {
 	}
 }
 
-// WriteOut writes what of the log is in memory only to its files. It waits for no disk.
+// WriteOut writes the small appends that are in memory only to the log's files. It waits for no disk, so it leaves
+// appends that are staged for a direct write to their sync.
 // Where it fails the log is offline: the caller was about to count what no file has.
 func (l *Log) WriteOut() error {
 	for _, s := range l.unsealed() {
-		if err := s.WriteOut(); err != nil {
+		f := s.unsyncedFile()
+		if f == nil {
+			continue
+		}
+		if err := f.flushTail(); err != nil {
 			err = fmt.Errorf("write segment %s: %w", s.name, err)
 			l.fail(err)
 			return err
@@ -344,6 +360,9 @@ func (l *Log) startWriteback(all bool) {
 	}
 	defer s.done()
 	if lazy, ok := f.(*lazyFile); ok {
+		if lazy.writeStaged() != nil { // the next sync reports it
+			return
+		}
 		size = lazy.written(size)
 	}
 	whole := size &^ (vfs.BlockSize - 1)

@@ -101,8 +101,9 @@
 //	index_file.go  reading index files page by page
 //	cache.go       Cache: what readers have read of indexes and sidecars
 //	pieces.go      large syncs, piece by piece
-//	write_buffers.go  memory in which small batches are collected
+//	write_buffers.go  memory in which appends wait for their write
 //	lazy.go        small appends, gathered in memory before they go to the file
+//	direct.go      large appends of a follower, written past the page cache
 //	read.go        Read: positions, whole batches, bounds
 //	cold_reads.go  readers of what is not in memory
 //	empty.go       what consumers get of batches without records

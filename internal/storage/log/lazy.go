@@ -2,10 +2,12 @@ package log
 
 import (
 	"io"
+	"math"
 	"os"
 	"sync"
 
 	"holdfast/internal/platform/invariant"
+	"holdfast/internal/platform/turn"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -29,8 +31,18 @@ type lazyFile struct {
 	// buffer is the write buffer that holds tail, or nil.
 	buffer *[]byte
 
+	// staged are the appends that wait for a direct write, in ascending order; see direct.go. Later appends may be in the
+	// file before them. The first inFlight of them are being written by the holder of `writing`, which is taken before mu.
+	staged        []stagedRun
+	inFlight      int
+	writing       turn.Turn
+	refusesDirect bool
+
 	dirty dirtyRange
 }
+
+// anyPosition lies after every byte of a file.
+const anyPosition = math.MaxInt64
 
 // later takes bytes that follow what there is, and reports whether it did. Otherwise the caller writes them.
 // After an error they were not taken.
@@ -95,10 +107,13 @@ func (f *lazyFile) written(size int64) int64 {
 	return size
 }
 
-// Close implements vfs.File. The tail is not written: a log that stops in order has had a checkpoint.
+// Close implements vfs.File. What is in memory is not written: a log that stops in order has had a checkpoint.
 func (f *lazyFile) Close() error {
+	f.writing.Take()
+	defer f.writing.End()
 	f.mu.Lock()
 	f.freeLocked()
+	f.unstageLocked(len(f.staged))
 	f.mu.Unlock()
 	return f.File.Close()
 }
@@ -112,8 +127,16 @@ func (f *lazyFile) giveBack() {
 	}
 }
 
-// flush writes the tail to the file. After an error it is still there.
+// flush writes all that is in memory to the file. After an error it is still there. It waits for the disk if bytes are
+// staged, so an append calls flushTail instead.
 func (f *lazyFile) flush() error {
+	if err := f.writeStaged(); err != nil {
+		return err
+	}
+	return f.flushTail()
+}
+
+func (f *lazyFile) flushTail() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.flushLocked()
@@ -123,17 +146,28 @@ func (f *lazyFile) flushLocked() error {
 	if len(f.tail) == 0 {
 		return nil
 	}
-	f.of.beforeWrite(f.File, f.at)
-	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
+	if err := f.writeCached(f.tail, f.at); err != nil {
 		return err
 	}
-	f.dirty.add(f.at, int64(len(f.tail)))
 	f.tail = f.tail[:0]
 	return nil
 }
 
-// ReadAt implements vfs.File. What is in memory as a whole comes from there.
+// writeCached writes to the page cache.
+func (f *lazyFile) writeCached(p []byte, off int64) error {
+	f.of.beforeWrite(f.File, off)
+	_, err := f.File.WriteAt(p, off)
+	f.dirty.add(off, int64(len(p)))
+	return err
+}
+
+// ReadAt implements vfs.File. What is in the tail as a whole comes from there.
 func (f *lazyFile) ReadAt(p []byte, off int64) (int, error) {
+	if f.hasStagedBelow(off + int64(len(p))) {
+		if err := f.writeStaged(); err != nil {
+			return 0, err
+		}
+	}
 	f.mu.Lock()
 	if len(f.tail) > 0 && off+int64(len(p)) > f.at {
 		if from := off - f.at; from >= 0 && from <= int64(len(f.tail)) {
@@ -163,18 +197,27 @@ func (f *lazyFile) Resident(off, n int64) bool {
 	return n <= 0 || f.File.Resident(off, n)
 }
 
-// WriteAt implements vfs.File.
+// WriteAt implements vfs.File. The bytes must follow those that are in memory.
 func (f *lazyFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.flush(); err != nil {
+	if err := f.flushTail(); err != nil {
 		return 0, err
 	}
-	f.of.beforeWrite(f.File, off)
-	defer f.dirty.add(off, int64(len(p)))
-	return f.File.WriteAt(p, off)
+	if err := f.writeCached(p, off); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
-// Truncate implements vfs.File. What is cut off is not written first.
+// Truncate implements vfs.File.
 func (f *lazyFile) Truncate(size int64) error {
+	if err := f.writeStaged(); err != nil {
+		return err
+	}
+	return f.truncateTail(size)
+}
+
+// truncateTail is Truncate for a size that cuts off no staged byte. What it cuts off the tail is not written first.
+func (f *lazyFile) truncateTail(size int64) error {
 	f.mu.Lock()
 	if keep := size - f.at; keep < int64(len(f.tail)) {
 		f.tail = f.tail[:max(keep, 0)]
@@ -199,6 +242,9 @@ func (f *lazyFile) Size() (int64, error) {
 // SyncData implements vfs.File. The memory of a log that is not written any more is
 // given back.
 func (f *lazyFile) SyncData() error {
+	if err := f.writeStaged(); err != nil {
+		return err
+	}
 	f.mu.Lock()
 	err := f.flushLocked()
 	if err == nil {

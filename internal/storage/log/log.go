@@ -95,7 +95,7 @@ type Options struct {
 	MayReserve func(bytes int64) bool
 	// Files, when set, bounds the open files of closed segments.
 	Files *Files
-	// Buffers, when set, lets a journaled log collect small batches in memory.
+	// Buffers, when set, lets a journaled log collect small batches in memory, and stage large ones for direct writes.
 	Buffers *WriteBuffers
 	// Cache, when set, is shared with other logs. Otherwise the log has its own.
 	Cache *Cache

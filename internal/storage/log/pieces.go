@@ -71,9 +71,7 @@ func (s *Segment) writePieces(dirty *dirtyRange, leave int64) error {
 			} else if err != nil {
 				return s.fail(fmt.Errorf("write segment %s to the disk: %w", s.name, err))
 			}
-			if s.pieces != nil {
-				s.pieces.Add(1)
-			}
+			s.notePiece()
 		}
 		if after := dirty.bytes(); after <= leave || after > before/4*3 {
 			return nil
@@ -81,13 +79,18 @@ func (s *Segment) writePieces(dirty *dirtyRange, leave int64) error {
 	}
 }
 
+// notePiece counts a piece that the disk has written, which shows that the disk does not hang.
+func (s *Segment) notePiece() {
+	if s.pieces != nil {
+		s.pieces.Add(1)
+	}
+}
+
 // WritePieces writes back most of the log's dirty data, in preparation for a sync of the whole file system. It
 // returns the same errors as Segment.SyncData.
 func (l *Log) WritePieces() error {
 	for _, s := range l.unsealed() {
-		s.handle.Lock()
-		f, _ := s.handle.file.(*lazyFile)
-		s.handle.Unlock()
+		f := s.unsyncedFile()
 		if f == nil {
 			continue
 		}
@@ -99,14 +102,14 @@ func (l *Log) WritePieces() error {
 }
 
 // BeginSync starts writeback of data that the next SyncData must write. It guarantees nothing about durability, and
-// may block on disk I/O.
+// may block on disk I/O. Direct writes are left to the syncs, which run side by side.
 func (s *Segment) BeginSync() {
 	f, err := s.open()
 	if err != nil {
 		return
 	}
 	defer s.done()
-	if lazy, ok := f.(*lazyFile); ok && lazy.flush() == nil {
+	if lazy, ok := f.(*lazyFile); ok && lazy.flushTail() == nil {
 		if off, n := lazy.dirty.take(sharedBytes); n > 0 {
 			f.StartWriteback(off, n)
 		}

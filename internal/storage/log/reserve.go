@@ -15,15 +15,22 @@ const (
 
 // reserve reports whether disk space is reserved for the next n bytes of a segment, and reserves more when needed.
 // Only such bytes may be buffered: otherwise a full disk would be noticed after the append has succeeded.
-func (l *Log) reserve(f vfs.File, p *writePosition, n int64) bool {
+func (l *Log) reserve(f *lazyFile, p *writePosition, n int64, isDirect bool) bool {
 	if !p.checked {
-		p.checked, p.canReserve = true, vfs.CanReserve(f)
+		p.checked, p.canReserve = true, vfs.CanReserve(f.File)
 	}
 	if !p.canReserve {
 		return false
 	}
-	if p.size+n > p.allocated {
-		ahead := min(max(p.size, reserveBytesMin, n), reserveBytesMax)
+	ahead := min(max(p.size, reserveBytesMin, n), reserveBytesMax)
+	needed := p.size + n
+	if isDirect {
+		ahead = min(max(p.size, ahead), directReserveMax)
+		if !f.isWritingDirectly() { // Reserving early spares a later append the wait for a direct write.
+			needed += ahead / 2
+		}
+	}
+	if needed > p.allocated {
 		if l.mayReserve != nil && !l.mayReserve(ahead) {
 			ahead = 0
 		}

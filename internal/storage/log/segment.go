@@ -153,6 +153,8 @@ func (s *Segment) SyncData() error {
 	if lazy, ok := f.(*lazyFile); ok {
 		if err := lazy.flush(); errors.Is(err, vfs.ErrNoSpace) {
 			return err // nothing was begun
+		} else if err != nil {
+			return s.fail(fmt.Errorf("sync segment %s: %w", s.name, err))
 		}
 		if err := s.writePieces(&lazy.dirty, pieceBytes); err != nil {
 			return err
@@ -165,18 +167,23 @@ func (s *Segment) SyncData() error {
 }
 
 // WriteOut gives the system what was appended to the segment before the call and is in
-// memory only. A sync of the whole file system then makes it durable.
+// memory only. A sync of the whole file system then makes it durable. It may wait for the disk.
 func (s *Segment) WriteOut() error {
+	if f := s.unsyncedFile(); f != nil {
+		return f.flush()
+	}
+	return nil
+}
+
+// unsyncedFile returns the file that the segment is written through, or nil if the segment has nothing left to write.
+func (s *Segment) unsyncedFile() *lazyFile {
 	if s.complete.Load() || s.gone.Load() {
 		return nil
 	}
 	s.handle.Lock()
+	defer s.handle.Unlock()
 	f, _ := s.handle.file.(*lazyFile)
-	s.handle.Unlock()
-	if f == nil {
-		return nil
-	}
-	return f.flush()
+	return f
 }
 
 // fail tells the log of an error that is final, and returns it.
