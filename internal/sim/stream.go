@@ -78,6 +78,9 @@ func (x *pushDriver) accept() *stream {
 // Send implements push.Driver.
 func (x *pushDriver) Send() { x.sendAfter(x.from.w.upTo(hopMin)) }
 
+// SendHere implements push.Driver.
+func (x *pushDriver) SendHere() { x.Send() }
+
 // SendSoon implements push.Driver.
 func (x *pushDriver) SendSoon() { x.sendAfter(push.HighWatermarkDelay) }
 

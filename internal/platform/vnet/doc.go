@@ -30,6 +30,7 @@
 //	run.go         the goroutines of lookups, and the loop over addresses
 //	ended*.go      whether the peer has finished sending
 //	sendfile_*.go  sending a file without copying it
+//	trywrite*.go   a write that never waits
 //	watched*.go    a connection that reports its waits
 //	pipe.go        a connection within the process
 //	mem.go         the network in memory, and its faults

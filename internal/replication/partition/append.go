@@ -47,6 +47,8 @@ type AppendRequest struct {
 	Waiter *purgatory.Waiter
 	// CallerFlushes is true if the caller starts the flush round that makes the batch durable, so that batches can share one.
 	CallerFlushes bool
+	// CallerPushes is true if Append itself should write the batch to the followers whose streams are idle. It never waits for them.
+	CallerPushes bool
 }
 
 // Connection is the client connection on which a batch has arrived.
@@ -93,7 +95,12 @@ type AppendResult struct {
 	AppendTime kafka.Timestamp
 	// LogStart is also set with UNKNOWN_PRODUCER_ID. Clients need it before they continue with a new producer id or epoch.
 	LogStart kafka.Offset
+
+	held []Pusher // held has the streams that Append releases after the partition's lock.
 }
+
+// IsPushedAlone reports whether Append has pushed the batch itself, on a stream that carried nothing else.
+func (r *AppendResult) IsPushedAlone() bool { return len(r.held) > 0 }
 
 // Receipt names an append by leader epoch and offsets [Base, End).
 type Receipt struct {
@@ -153,6 +160,9 @@ func (p *Partition) Append(r AppendRequest) AppendResult {
 			p.flow.refused.Add(1)
 		}
 		p.release(&a)
+		for _, to := range result.held {
+			to.Release()
+		}
 		return result
 	}
 }
@@ -390,7 +400,7 @@ func (p *Partition) storeLocked(r *AppendRequest, h record.Header, sums log.Sums
 		return refusal
 	}
 	p.countIn(int64(h.Count), span.Length)
-	Pushes{p}.appendedLocked(span, r.Records)
+	result.held = Pushes{p}.appendedLocked(span, r.Records, r.CallerPushes)
 	result.Receipt = Receipt{Epoch: epoch, Base: span.Base, End: span.End}
 	result.Waiting = p.parkLocked(span.End, r)
 	return result

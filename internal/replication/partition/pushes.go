@@ -15,8 +15,8 @@ import (
 // offset. Any unusual event stops the pushing. The parked fetch is then answered, and the follower resumes fetching
 // from its log end.
 
-// Pusher sends a leader's batches to one follower. Its methods are called under the partition's lock, so they must
-// not block or call back into the partition.
+// Pusher sends a leader's batches to one follower. Its methods must not block or call back into the partition. All but
+// Release are called under the partition's lock.
 type Pusher interface {
 	// Ready reports whether the stream is open and keeps up, so that it can take another partition. If the stream is
 	// closed, Ready begins to open it.
@@ -27,6 +27,10 @@ type Pusher interface {
 	// Push copies a batch that ends at offset `end` into the send buffer. It returns false if the buffer has no
 	// room.
 	Push(p *Partition, batch Piece, end kafka.Offset) bool
+	// Hold reports whether the stream is idle. If so, Push wakes no goroutine until the caller has called Release.
+	Hold() bool
+	// Release writes what was pushed since Hold on the caller's goroutine, as far as that is possible without waiting.
+	Release()
 	// SendHighWatermark arranges for the new high watermark to reach the follower soon.
 	SendHighWatermark(p *Partition, highWatermark kafka.Offset)
 }
@@ -103,14 +107,14 @@ func (p *Partition) Pushes() Pushes { return Pushes{p} }
 func (x Pushes) isPushable() bool { return !x.p.pageCache(x.p.config.Load()) }
 
 // appendedLocked pushes a batch that the leader has just appended. If a follower does not get the batch,
-// changedLocked stops pushing to that follower.
-func (x Pushes) appendedLocked(span log.Span, batch []byte) {
+// changedLocked stops pushing to that follower. With callerPushes it holds the idle streams, and returns them.
+func (x Pushes) appendedLocked(span log.Span, batch []byte, callerPushes bool) (held []Pusher) {
 	p := x.p
 	fits := span.Length <= PushedMax && len(p.mu.term.ISR) > 1 && x.isPushable()
 	small := fits && span.Length <= smallBatch
 	if p.mu.pushes == nil {
 		if !small {
-			return
+			return nil
 		}
 		p.mu.pushes = &pushState{}
 	}
@@ -132,10 +136,17 @@ func (x Pushes) appendedLocked(span log.Span, batch []byte) {
 		follows := to.by != nil && to.next == span.Base && to.start >= p.log.Start() && to.compact == p.config.Load().Compact
 		// The first batch of a segment is not pushed, because only a fetch response tells the follower about a
 		// segment roll.
-		if fits && follows && span.Position > 0 && to.by.Push(p, piece, span.End) {
+		if !fits || !follows || span.Position == 0 {
+			continue
+		}
+		if callerPushes && to.by.Hold() {
+			held = append(held, to.by)
+		}
+		if to.by.Push(p, piece, span.End) {
 			to.next = span.End
 		}
 	}
+	return held
 }
 
 // changedLocked sends a new high watermark to the followers that get pushes. After any other change, or a batch
@@ -217,17 +228,23 @@ func (x Pushes) End(replica kafka.BrokerID) {
 }
 
 // Reported is like Partition.ReplicaDurable, for a follower that gets pushes and does not fetch. The reported
-// offset also counts as the follower's fetch offset.
+// offset also counts as the follower's fetch offset. The caller must hold no lock, because it may answer a request that the
+// report has committed.
 func (x Pushes) Reported(r isr.Report, epoch kafka.LeaderEpoch) kafka.ErrorCode {
 	p := x.p
 	var a after
 	now := p.clock.Now()
 	p.mu.Lock()
-	defer p.release(&a)
 	if p.checkReplicaLocked(r.Replica, epoch) == kafka.ErrNone {
 		p.applyLocked(p.mu.lead.Fetched(isr.Fetch{Replica: r.Replica, Epoch: r.Epoch, From: r.Durable}, now), now, &a)
 	}
-	return p.reportedLocked(r, epoch, now, &a)
+	code := p.reportedLocked(r, epoch, now, &a)
+	if len(a.wake) > 0 { // The oldest commit comes first in the list. Consumers are woken before its response is written.
+		defer a.wake[0].ArriveAndAnswer()
+		a.wake = a.wake[1:]
+	}
+	p.release(&a)
+	return code
 }
 
 // Awaits reports whether this replica leads in `epoch` and the follower has not yet reported all records below

@@ -489,6 +489,8 @@ func (pusher) Begin(*partition.Partition, partition.Piece) bool { return true }
 func (pusher) Progressed(*partition.Partition)                  {}
 
 // SendHighWatermark sends nothing. The follower learns of the high watermark with the next batch, or when pushing ends.
+func (pusher) Hold() bool                                           { return false }
+func (pusher) Release()                                             {}
 func (pusher) SendHighWatermark(*partition.Partition, kafka.Offset) {}
 
 func (s pusher) Push(_ *partition.Partition, piece partition.Piece, _ kafka.Offset) bool {

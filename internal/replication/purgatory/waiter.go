@@ -13,6 +13,7 @@ type Waiter struct {
 	remaining atomic.Int32
 	done      atomic.Bool
 	wake      func()
+	answer    func()
 }
 
 // New makes a waiter for n arrivals, n at least 1. wake runs once, at
@@ -29,6 +30,21 @@ func New(n int, wake func()) *Waiter {
 func (w *Waiter) Arrive() {
 	if w.remaining.Add(-1) == 0 {
 		w.Finish()
+	}
+}
+
+// SetAnswer sets what runs instead of wake if ArriveAndAnswer completes the waiter. It may take locks and write to a socket, but
+// must not wait for the network. The caller must still owe an arrival.
+func (w *Waiter) SetAnswer(answer func()) { w.answer = answer }
+
+// ArriveAndAnswer is Arrive for a caller that holds no lock, and has the time to answer the request itself.
+func (w *Waiter) ArriveAndAnswer() {
+	switch {
+	case w.remaining.Add(-1) != 0:
+	case w.answer == nil:
+		w.Finish()
+	case w.done.CompareAndSwap(false, true):
+		w.answer()
 	}
 }
 

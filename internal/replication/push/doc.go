@@ -9,7 +9,7 @@
 // # Invariants
 //
 //  1. An append never waits for a socket. The batch is copied into the stream's bounded buffer; if it does not fit,
-//     the follower fetches it.
+//     the follower fetches it. A lone append writes to an idle stream itself, but only what the socket takes at once.
 //  2. A report is a partition.Progress: the offset is durable and matches the leader's log in the named epoch.
 //     Reports do not wait for records.
 //  3. Every partition that is being pushed has a slot in the Sender. Pushing stops when the follower rejects a
@@ -22,5 +22,5 @@
 // # Lock order
 //
 // The partition's lock comes first, then the lock of a Sender or Receiver. No other lock is taken while the latter
-// is held.
+// is held. A stream's turn to write is taken before the Sender's lock, and never under a partition's lock.
 package push

@@ -2,6 +2,7 @@ package push
 
 import (
 	"log/slog"
+	"sync"
 	"testing"
 
 	"holdfast/internal/config"
@@ -35,6 +36,7 @@ type pair struct {
 	receiver         *Receiver
 	asked            partition.FetchPosition // position of the parked fetch
 	heard            partition.Change        // changes reported to the fetch session
+	hearing          sync.Mutex              // serializes Changed
 }
 
 type replica struct {
@@ -43,11 +45,17 @@ type replica struct {
 }
 
 // Open and the methods below let the pair act as its sender's driver and as the follower's fetch session.
-func (x *pair) Open()                      {}
-func (x *pair) Send()                      {}
-func (x *pair) SendSoon()                  {}
-func (x *pair) Changed(c partition.Change) { x.heard |= c }
-func (x *pair) Waits() bool                { return false }
+func (x *pair) Open()       {}
+func (x *pair) Send()       {}
+func (x *pair) SendHere()   {}
+func (x *pair) SendSoon()   {}
+func (x *pair) Waits() bool { return false }
+
+func (x *pair) Changed(c partition.Change) {
+	x.hearing.Lock()
+	defer x.hearing.Unlock()
+	x.heard |= c
+}
 
 // newPair returns a pair in which the follower has caught up and the leader is pushing.
 func newPair(t *testing.T) *pair {
@@ -132,14 +140,23 @@ func (x *pair) writeAndFetch() bool {
 // write appends a record and makes it durable on the leader.
 func (x *pair) write(size int) {
 	x.t.Helper()
+	x.append(size, partition.AppendRequest{})
+	x.must(x.leader.dir.Barrier(x.t.Context()))
+}
+
+// append completes r with a record, and appends it on the leader.
+func (x *pair) append(size int, r partition.AppendRequest) partition.AppendResult {
+	x.t.Helper()
 	b := record.NewBuilder(record.Options{})
 	b.Append(1000, []byte("k"), make([]byte, size))
 	batch, err := b.Build(nil)
 	x.must(err)
-	if got := x.leader.Append(partition.AppendRequest{Records: batch, Asked: -1, Wait: partition.WaitISR}); got.Code != kafka.ErrNone {
+	r.Records, r.Asked, r.Wait = batch, -1, partition.WaitISR
+	got := x.leader.Append(r)
+	if got.Code != kafka.ErrNone {
 		x.t.Fatalf("append: %v %s", got.Code, got.Message)
 	}
-	x.must(x.leader.dir.Barrier(x.t.Context()))
+	return got
 }
 
 // readParked evaluates the parked fetch on the leader, as the fetch session would, and applies the response to the

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/security/auth/seal"
 )
 
 // Flusher makes appended records durable. *datadir.Dir implements it.
@@ -73,7 +74,7 @@ func (s *Streams) To(follower kafka.BrokerID) partition.Pusher {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.to[follower] == nil {
-		l := &outgoing{s: s, wanted: make(chan struct{}, 1), ready: make(chan struct{}, 1)}
+		l := &outgoing{s: s, wanted: make(chan struct{}, 1), ready: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
 		l.sender, l.alarm = NewSender(follower, l), s.o.Clock.AfterFunc(SweepEvery, l.Send)
 		l.alarm.Stop()
 		s.mu.to[follower] = l.sender
@@ -85,13 +86,18 @@ func (s *Streams) To(follower kafka.BrokerID) partition.Pusher {
 }
 
 // outgoing connects a Sender to the network. One goroutine writes frames, and another reads reports and calls
-// Sweep.
+// Sweep. SendHere writes frames on its caller's goroutine.
 type outgoing struct {
 	s      *Streams
 	sender *Sender
 	// wanted signals that a stream should be opened, and ready that there is data to send. Both have capacity 1.
 	wanted, ready chan struct{}
 	alarm         clock.Timer
+
+	turn   chan struct{} // turn is a semaphore of capacity 1 that serializes writing, and guards the fields below.
+	nc     net.Conn      // nc is nil while no stream is open.
+	out    []byte        // out is the last result of Sender.Next.
+	unsent seal.Unsent   // unsent is what SendHere has left of `out`.
 }
 
 // Open implements Driver.
@@ -102,6 +108,62 @@ func (l *outgoing) Send() { clock.Signal(l.ready) }
 
 // SendSoon implements Driver.
 func (l *outgoing) SendSoon() { l.alarm.Reset(HighWatermarkDelay) }
+
+// SendHere implements Driver. It leaves to the writing goroutine what it cannot write without waiting.
+func (l *outgoing) SendHere() {
+	if !l.tryWrite() {
+		l.Send()
+	}
+}
+
+// tryWrite reports whether it has written all queued frames.
+func (l *outgoing) tryWrite() bool {
+	select {
+	case l.turn <- struct{}{}:
+	default:
+		return false
+	}
+	defer func() { <-l.turn }()
+	if l.nc == nil || !l.unsent.IsEmpty() {
+		return false
+	}
+	if l.takeFrames() {
+		l.unsent = seal.TryWrite(l.nc, l.out)
+	}
+	return l.unsent.IsEmpty()
+}
+
+// write sends what tryWrite has left, and then the queued frames.
+func (l *outgoing) write() error {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	if err := l.unsent.Write(); err != nil {
+		return err
+	}
+	l.unsent = seal.Unsent{}
+	if !l.takeFrames() {
+		return nil
+	}
+	_, err := l.nc.Write(l.out)
+	if err != nil {
+		l.nc = nil // A frame may be cut off, so tryWrite must not add another.
+	}
+	return err
+}
+
+// takeFrames moves the queued frames to l.out, and reports whether there are any.
+func (l *outgoing) takeFrames() bool {
+	l.alarm.Stop() // The frames include the pending high watermarks.
+	l.out = l.sender.Next(l.out)
+	return len(l.out) > 0
+}
+
+// use sets the connection, and drops what was left for the previous one.
+func (l *outgoing) use(nc net.Conn) {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	l.nc, l.out, l.unsent = nc, nil, seal.Unsent{}
+}
 
 func (l *outgoing) run() {
 	s, follower := l.s, l.sender.follower
@@ -128,6 +190,8 @@ func (l *outgoing) run() {
 // serve pushes batches over the connection until the stream ends, and returns the cause.
 func (l *outgoing) serve(nc net.Conn) error {
 	defer context.AfterFunc(l.s.ctx, func() { _ = nc.Close() })()
+	l.use(nc)
+	defer l.use(nil)
 	l.sender.Opened()
 	ended := make(chan struct{})
 	var readErr, writeErr error
@@ -136,17 +200,13 @@ func (l *outgoing) serve(nc net.Conn) error {
 		readErr = l.readReports(nc)
 		_ = nc.Close() // Closing unblocks a pending write.
 	}()
-	var out []byte
 	for writeErr == nil {
 		select {
 		case <-l.ready:
 		case <-ended:
 			return readErr
 		}
-		l.alarm.Stop() // This write includes the pending high watermarks.
-		if out = l.sender.Next(out); len(out) > 0 {
-			_, writeErr = nc.Write(out)
-		}
+		writeErr = l.write()
 	}
 	_ = nc.Close()
 	<-ended

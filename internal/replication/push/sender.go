@@ -38,6 +38,8 @@ type Driver interface {
 	// Send asks the driver to call Sender.Next now. SendSoon asks for the call within HighWatermarkDelay.
 	Send()
 	SendSoon()
+	// SendHere is like Send, but the driver may call Next on the caller's goroutine. The caller holds no lock.
+	SendHere()
 }
 
 // state is the connection state of a push stream on the leader's side.
@@ -64,6 +66,8 @@ type Sender struct {
 		slots  map[kafka.TopicIDPartition]*slot
 		order  []*slot // order holds the same slots as the map, oldest first.
 		news   []*slot // news lists the slots whose high watermark may not have been sent yet.
+		// isAwaited is true from a push until the follower's next report, and isHeld from Hold until Release.
+		isAwaited, isHeld bool
 	}
 }
 
@@ -132,10 +136,31 @@ func (s *Sender) Push(p *partition.Partition, batch partition.Piece, end kafka.O
 		s.mu.last, s.mu.lastAt = x, before
 	}
 	x.end, x.high, x.sentHigh = end, batch.HighWatermark, batch.HighWatermark
-	if before == 0 {
+	s.mu.isAwaited = true
+	if before == 0 && !s.mu.isHeld {
 		s.driver.Send()
 	}
 	return true
+}
+
+// Hold implements partition.Pusher. A stream is idle if the follower has reported since the last push. So at most one batch for
+// each report is written alone, and those of a busy stream still share their writes.
+func (s *Sender) Hold() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.isHeld || s.mu.isAwaited || len(s.mu.queued) > 0 {
+		return false
+	}
+	s.mu.isHeld = true
+	return true
+}
+
+// Release implements partition.Pusher.
+func (s *Sender) Release() {
+	s.mu.Lock()
+	s.mu.isHeld = false
+	s.mu.Unlock()
+	s.driver.SendHere()
 }
 
 // SendHighWatermark implements partition.Pusher.
@@ -187,7 +212,7 @@ func (s *Sender) Next(spare []byte) []byte {
 func (s *Sender) HandleReports(b []byte) (used int) {
 	for ; len(b)-used >= reportSize; used += reportSize {
 		r := readReport(b[used:])
-		p := s.partition(r.id)
+		p := s.noteReport(r.id)
 		if p == nil {
 			continue // Pushing has stopped for this partition, and the follower repeats the report when it fetches.
 		}
@@ -199,9 +224,11 @@ func (s *Sender) HandleReports(b []byte) (used int) {
 	return used
 }
 
-func (s *Sender) partition(id kafka.TopicIDPartition) *partition.Partition {
+// noteReport notes that the follower has reported, and returns the partition if it is being pushed.
+func (s *Sender) noteReport(id kafka.TopicIDPartition) *partition.Partition {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.mu.isAwaited = false
 	if x := s.mu.slots[id]; x != nil {
 		return x.p
 	}

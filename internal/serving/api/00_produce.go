@@ -35,6 +35,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -63,6 +64,10 @@ type producing struct {
 	// flushesOnce: one flush round begins when everything is appended. A long request does not
 	// wait for that.
 	flushesOnce bool
+	// isLone is true if the request is one small batch, and its client has sent nothing after it.
+	isLone bool
+	// isInHandler is true until the handler asks whether the request is complete. Nobody needs to be woken before that.
+	isInHandler atomic.Bool
 	// registryDeadline ends the wait for the schema registry. It is zero until the first batch is validated.
 	registryDeadline time.Time
 }
@@ -96,7 +101,7 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 		p.owner = producer.OwnerOf(r.Conn.Principal)
 	}
 	if q.Acks != 0 {
-		p.waiter = purgatory.New(1+countPartitions(&q), r.Conn.Wake)
+		p.waiter = purgatory.New(1+countPartitions(&q), p.wake)
 	}
 	if q.TransactionID != nil {
 		r.Conn.inOrder.line.awaitInit(r)
@@ -110,10 +115,13 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 		line.await(p)
 		r.waits(false)
 	}
+	p.isLone = isLoneWrite(r, &q)
+	p.isInHandler.Store(true)
 	closeConn := p.appendAll(&q)
 	r.waits(true)
 	p.flush(q.Acks)
 	r.waits(false)
+	p.isInHandler.Store(false)
 	if closeConn {
 		return p.drop(q.Acks), nil
 	}
@@ -125,6 +133,33 @@ func (a *API) produce(r *Request) (*Reply, Pending) {
 	}
 	r.Conn.inOrder.begin(p)
 	return nil, p
+}
+
+// loneMax is the size in bytes of the largest request whose handler writes the pushes itself. Encrypting more would delay the
+// leader's own flush.
+const loneMax = 4 << 10
+
+// isLoneWrite reports whether the request may be pushed and answered without waking other goroutines (decisions/0028). A client
+// with a quota of request time is left out, because it would be charged for the pushes.
+func isLoneWrite(r *Request, q *wire.ProduceRequest) bool {
+	c := r.Conn
+	return q.Acks != 0 && len(r.body) <= loneMax && countPartitions(q) == 1 && !c.Throttle.LimitsTime() && c.Answer != nil && c.isQuiet()
+}
+
+func (c *Conn) isQuiet() bool { return c.Quiet != nil && c.Quiet() }
+
+// wake tells the connection that the request is complete.
+func (p *producing) wake() {
+	if !p.isInHandler.Load() {
+		p.request.Conn.Wake()
+	}
+}
+
+// answer is like wake, but writes the response on the caller's goroutine if it can.
+func (p *producing) answer() {
+	if !p.isInHandler.Load() {
+		p.request.Conn.Answer(p)
+	}
 }
 
 const refusedUnheard = "a write with acks=0 is refused, and its client can learn that in no other way"
@@ -149,7 +184,7 @@ func (p *producing) drop(acks int16) *Reply {
 // more before it has its answer waits for that round, and so may this goroutine: what
 // comes meanwhile could not be durable earlier.
 func (p *producing) flush(acks int16) {
-	if acks != 0 && !p.waiter.Done() && p.request.Conn.Quiet != nil && p.request.Conn.Quiet() {
+	if acks != 0 && !p.waiter.Done() && (p.isLone || p.request.Conn.isQuiet()) {
 		p.a.o.Flusher.FlushHere()
 	} else {
 		p.a.o.Flusher.Flush()

@@ -59,6 +59,9 @@ type Conn struct {
 	// Wake tells the connection's writer that a Pending may be ready. It never
 	// waits and is safe to call at any time.
 	Wake func()
+	// Answer is like Wake, but may finish the Pending and write its reply on the caller's goroutine. It never waits for the
+	// client. The caller must hold no lock. It may be nil.
+	Answer func(Pending)
 	// Owes counts bytes of replies that a Pending keeps ready; with a negative number, that it keeps no
 	// longer. It is safe to call at any time. Nil: nobody counts.
 	Owes func(bytes int)

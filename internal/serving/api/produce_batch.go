@@ -38,6 +38,9 @@ func (p *producing) produceBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 			res = p.retryUntilWritable(part, request, res)
 		}
 		p.respondToBatch(&out, t, request.Claim != nil, &res)
+		if res.IsPushedAlone() { // Only such a write is answered by the reader of a stream's reports, which serves many clients.
+			p.waiter.SetAnswer(p.answer)
+		}
 		wait.waiting = res.Waiting
 		wait.parkedAppend = parkedAppend{partition: part, origin: res.Origin, receipt: res.Receipt, wait: request.Wait}
 	}
@@ -86,7 +89,7 @@ func (p *producing) prepareBatch(acks int16, t *wire.ProduceRequestTopic, in *wi
 	}
 	return part, partition.AppendRequest{Records: in.Records, Owner: p.owner, Claim: claim, Earlier: earlier, Connection: p,
 		Validator: validator, StoreDeadline: p.patienceEnd(), Asked: acks, Wait: rule.wait, Waiter: p.waiter,
-		CallerFlushes: p.flushesOnce}, kafka.ErrNone
+		CallerFlushes: p.flushesOnce, CallerPushes: p.isLone}, kafka.ErrNone
 }
 
 // ValidateSchemaIDs implements partition.SchemaValidator. The request's timeout does not shorten the wait, because it means nothing

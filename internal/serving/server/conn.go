@@ -88,6 +88,7 @@ type conn struct {
 	more   chan struct{} // capacity 1: to who rests, who is then not resting any more
 	retire chan struct{} // without capacity: heard by who rests
 	alarm  clock.Timer   // pokes when the reply that who rests waits for is due
+	begun  begunReply
 
 	queue struct {
 		sync.Mutex
@@ -97,6 +98,8 @@ type conn struct {
 		draining bool    // a goroutine writes them, or rests until the first may be ready
 		resting  bool    // a goroutine rests
 		woken    bool    // it has heard a poke while nothing was owed
+		// awaitsCall is true if the goroutine has woken up to find its rest ended by another, and now listens only to `more`.
+		awaitsCall bool
 	}
 }
 
@@ -154,7 +157,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	if s.o.Accepted != nil {
 		c.api.Number = s.o.Accepted.Add(1)
 	}
-	c.api.Owes = c.owes
+	c.api.Owes, c.api.Answer = c.owes, c.answerHere
 	c.api.Throttle.OnDelay = c.api.Usage.Throttled
 	c.api.End = func(why string, details ...any) { c.closeFor(slog.LevelInfo, why, details...) }
 	return c
@@ -497,7 +500,7 @@ func (c *conn) rest() bool {
 		c.queue.Lock()
 		called, owed := !c.queue.resting, c.queue.draining
 		c.queue.resting = poked && !owed && !called
-		c.queue.woken = c.queue.resting
+		c.queue.woken, c.queue.awaitsCall = c.queue.resting, called
 		c.queue.Unlock()
 		switch {
 		case called:
@@ -515,6 +518,10 @@ const batchMax = 32
 // drain writes owed replies in order until none is left. It is false when the
 // connection has ended.
 func (c *conn) drain() bool {
+	if !c.writeBegun() {
+		c.abandon()
+		return false
+	}
 	var batch [batchMax]*api.Reply
 	for {
 		n, more := c.takeReady(batch[:0])
@@ -552,26 +559,34 @@ func (c *conn) takeReady(dst []*api.Reply) (ready []*api.Reply, more bool) {
 		}
 		head := c.queue.entries[0]
 		c.queue.Unlock()
-		if head.reply == nil {
-			// Only this goroutine removes entries, so the head stays the head.
-			now := c.s.o.Clock.Now()
-			head.reply, _ = head.pending.Finish(c.expired(head.pending, now))
-			if head.reply == nil {
-				return dst, true
-			}
-			if head.order == api.Parks {
-				c.latency.polledAt = c.s.ticks.At(now)
-			}
+		if !c.finishHead(&head) {
+			return dst, true
 		}
-		c.latency.add(&head)
-		c.pop()
-		c.letGo(&head)
 		dst, bytes = append(dst, head.reply), bytes+head.size()
 		if !head.reply.Plain() {
 			return dst, true
 		}
 	}
 	return dst, true
+}
+
+// finishHead reports whether the first entry's reply is ready. If so, it sets head.reply and removes the entry. Only the
+// caller removes entries, so the head stays the head.
+func (c *conn) finishHead(head *entry) bool {
+	if head.reply == nil {
+		now := c.s.o.Clock.Now()
+		head.reply, _ = head.pending.Finish(c.expired(head.pending, now))
+		if head.reply == nil {
+			return false
+		}
+		if head.order == api.Parks {
+			c.latency.polledAt = c.s.ticks.At(now)
+		}
+	}
+	c.latency.add(head)
+	c.pop()
+	c.letGo(head)
+	return true
 }
 
 func (c *conn) pop() {

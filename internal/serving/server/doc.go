@@ -9,7 +9,8 @@
 // are ready at once are written by that goroutine; when a reply has to wait, a
 // second goroutine drains the queue for as long as it is not empty, and rests a
 // moment in case there is more. An idle connection therefore costs one goroutine and
-// one small buffer.
+// one small buffer. Whoever completes a lone write may write its reply, but never waits
+// for the client.
 //
 // Invariants
 //
@@ -80,6 +81,7 @@
 //	graceful_close.go  the end of a connection
 //	close_log.go what the log says of it
 //	write.go    writing replies: plain or with sendfile
+//	answer_here.go  the reply to a lone write, written by whoever completes it
 //	disk_backoff.go readers of history leave the disk to writers
 //	pack.go     the same where bytes have to be copied
 //	progress.go how fast requests come, and who makes room for others

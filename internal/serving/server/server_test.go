@@ -55,6 +55,7 @@ type held struct {
 	given    atomic.Bool // up
 	late     bool
 	revoked  atomic.Bool
+	shape    func(*api.Reply) // changes the reply; it may be nil
 }
 
 func (h *held) Finish(expired bool) (*api.Reply, bool) {
@@ -69,7 +70,11 @@ func (h *held) Finish(expired bool) (*api.Reply, bool) {
 	if !h.done && !expired {
 		return nil, false
 	}
-	return api.NewReply(&h.request), true
+	reply := api.NewReply(&h.request)
+	if h.shape != nil {
+		h.shape(reply)
+	}
+	return reply, true
 }
 func (h *held) Deadline() time.Time { return h.deadline }
 func (h *held) Abandon()            { h.given.Store(true) }

@@ -61,7 +61,9 @@ func (c *conn) writeAll(replies []*api.Reply) bool {
 		}
 		sent += r.Seal()
 		if r.Plain() {
-			plain = append(plain, r.Bytes())
+			if rest := r.Bytes()[c.begun.written:]; len(rest) > 0 { // A reply that has begun is written alone.
+				plain = append(plain, rest)
+			}
 			continue
 		}
 		alive = c.writePlain(plain) == nil && c.writeRecords(r)
