@@ -12,7 +12,14 @@ import (
 
 const packagesMark = "<!-- `make gen` writes the rest of this page from the package comments, with tools/lint. -->\n"
 
-// packageList returns a table for each folder, with the first sentence of each package's comment.
+// isListed reports whether a package has a row in the list. The packages below cli, console and ops are named after the
+// commands and pages that they serve, and a package whose name ends in "test" only helps tests.
+func isListed(pkg string) bool {
+	isFrontEnd := isOneOf(folderOf(pkg), "cli", "console", "ops") && pkg != folderOf(pkg)
+	return !isFrontEnd && !strings.HasSuffix(pkg, "test")
+}
+
+// packageList returns a table for each folder, with the first sentence of each listed package's comment.
 func packageList(t *tree) string {
 	summaries := map[string]string{}
 	for _, f := range t.shipped() {
@@ -23,6 +30,9 @@ func packageList(t *tree) string {
 	}
 	rows := map[string]string{}
 	for _, pkg := range t.packages() {
+		if !isListed(pkg) {
+			continue
+		}
 		name := fmt.Sprintf("[`%s`](../../internal/%s)", pkg, pkg)
 		if t.layers.pure[pkg] {
 			name += "°"
