@@ -16,14 +16,6 @@ import (
 // so the file gets neither padding nor a block that is written both ways. Durability still comes from the segment's
 // fdatasync. The bytes are not trusted, so their first reader verifies them.
 
-const (
-	// directMin is the smallest append that is written directly.
-	directMin = 256 << 10
-	// directReserveMax replaces reserveBytesMax for such appends. Reserving space waits for a direct write that is under
-	// way, so it must be rare.
-	directReserveMax = 16 << 20
-)
-
 // stagedRun holds the bytes [from, to) of a segment, which are not in its file yet. The first chunk begins with the block
 // that holds `from`.
 type stagedRun struct {
@@ -49,7 +41,7 @@ func (r *stagedRun) pieces(from, to int64) (pieces [][]byte) {
 func (f *lazyFile) shouldStage(n int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return !f.refusesDirect && (n >= directMin || len(f.staged) > 0)
+	return !f.refusesDirect && (n >= largeAppend || len(f.staged) > 0)
 }
 
 // stage takes all of p, which belongs at `off`, or nothing if there are too few free chunks. It reports which, and does not

@@ -7,11 +7,17 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// A segment reserves as much space ahead of its end as it holds already, within these bounds.
+// A segment reserves as much space ahead of its end as it holds already, within these bounds. A large append has a higher
+// bound. Its bytes then lie in long extents, which ext4 reads with fewer requests and without a buffer head for each
+// block, and a reservation seldom has to wait for a direct write.
 const (
-	reserveBytesMin = 64 << 10
-	reserveBytesMax = 1 << 20
+	reserveBytesMin      = 64 << 10
+	reserveBytesMax      = 1 << 20
+	reserveLargeBytesMax = 16 << 20
 )
+
+// largeAppend is the size from which an append counts as large.
+const largeAppend = 256 << 10
 
 // reserve reports whether disk space is reserved for the next n bytes of a segment, and reserves more when needed.
 // Only such bytes may be buffered: otherwise a full disk would be noticed after the append has succeeded.
@@ -22,13 +28,13 @@ func (l *Log) reserve(f *lazyFile, p *writePosition, n int64, isDirect bool) boo
 	if !p.canReserve {
 		return false
 	}
-	ahead := min(max(p.size, reserveBytesMin, n), reserveBytesMax)
-	needed := p.size + n
-	if isDirect {
-		ahead = min(max(p.size, ahead), directReserveMax)
-		if !f.isWritingDirectly() { // Reserving early spares a later append the wait for a direct write.
-			needed += ahead / 2
-		}
+	most := int64(reserveBytesMax)
+	if n >= largeAppend || isDirect {
+		most = reserveLargeBytesMax
+	}
+	ahead, needed := min(max(p.size, reserveBytesMin, n), most), p.size+n
+	if isDirect && !f.isWritingDirectly() { // Reserving early spares a later append the wait for a direct write.
+		needed += ahead / 2
 	}
 	if needed > p.allocated {
 		if l.mayReserve != nil && !l.mayReserve(ahead) {
