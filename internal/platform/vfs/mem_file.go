@@ -336,7 +336,9 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, pathError("read", f.name, err)
 	}
-	f.node.load(off, int64(len(p)), memReadAhead)
+	if f.flag&Direct == 0 {
+		f.node.load(off, int64(len(p)), memReadAhead)
+	}
 	n := f.node.read(p, off)
 	if n < len(p) {
 		return n, io.EOF

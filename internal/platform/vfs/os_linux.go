@@ -117,8 +117,12 @@ func preallocate(fd int, off, n int64) error {
 	return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n)
 }
 
-// readAtOnce fails with EAGAIN where it would have to wait for the disk.
+// readAtOnce fails with EAGAIN where it would have to wait for the disk. On the usual file systems it only asks, because
+// the page that a read brings in would interrupt the read-ahead of a reader who comes there later.
 func readAtOnce(fd int, off int64) error {
+	if checkReserves(fd) == nil && !isResident(fd, off, 1) {
+		return unix.EAGAIN
+	}
 	_, err := unix.Preadv2(fd, [][]byte{{0}}, off, unix.RWF_NOWAIT)
 	return err
 }

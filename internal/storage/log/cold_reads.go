@@ -133,7 +133,7 @@ func (s *Segment) readAhead(off, n int64) {
 }
 
 func (s *Segment) cached(off int64) bool {
-	s.beforeRead(off, off+1) // probing the page cache starts a disk read
+	s.beforeRead(off, off+1) // on some file systems, probing the page cache starts a disk read
 	f, err := s.open()
 	if err != nil {
 		return true

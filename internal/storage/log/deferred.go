@@ -91,7 +91,7 @@ func (d *Deferred) confirmBounds() error {
 	if err != nil {
 		return err
 	}
-	again, err := r.rangeFrom(start, base)
+	again, err := r.rangeFrom(r.s, start, base)
 	if err != nil {
 		return err
 	}

@@ -106,6 +106,7 @@
 //	direct.go      large appends of a follower, written past the page cache
 //	read.go        Read: positions, whole batches, bounds
 //	cold_reads.go  readers of what is not in memory
+//	peek.go        the headers at the end of their ranges
 //	empty.go       what consumers get of batches without records
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since

@@ -131,10 +131,10 @@ func (l *Log) tryRead(q readRequest) (rng Range, again bool, err error) {
 	if err != nil || r.s == nil {
 		return Range{Base: q.from, End: q.from}, false, err
 	}
+	isDeferred := false
 	if err = r.avoidWounds(); err == nil {
-		rng, err = r.read()
+		rng, isDeferred, err = r.read()
 	}
-	isDeferred := err == nil && r.shouldDefer(rng)
 	if err == nil && !isDeferred {
 		err = r.check(&rng, r.walked, r.checkedEnd(rng))
 	}
@@ -235,25 +235,37 @@ func floorSegment(segments []*Segment, offset kafka.Offset) *Segment {
 	return segments[lo]
 }
 
-func (r *reading) read() (Range, error) {
+// read locates the range, and decides whether its verification is left to the sender.
+func (r *reading) read() (rng Range, isDeferred bool, err error) {
 	start, base, err := r.first()
 	if err != nil {
-		return Range{Base: r.from, End: r.from}, err
+		return Range{Base: r.from, End: r.from}, false, err
 	}
 	r.enter(start, r.maxBytes)
-	rng, err := r.rangeFrom(start, base)
+	var headers io.ReaderAt = r.s
+	var peek *peekReader
+	if r.mayDefer && start < r.sweep.coldTo {
+		peek = &peekReader{s: r.s}
+		headers = peek
+	}
+	rng, err = r.rangeFrom(headers, start, base)
+	isDeferred = err == nil && r.shouldDefer(rng)
+	if !isDeferred && peek != nil && peek.hasBypassed {
+		rng, err = r.rangeFrom(r.s, start, base)
+	}
 	rng.Cold = rng.Length > 0 && rng.Position < r.sweep.coldTo
 	r.prefetches = rng.Cold && r.sharesDisk(r.l.clock.Now())
-	return rng, err
+	return rng, isDeferred, err
 }
 
-// rangeFrom returns the requested range, given the position and the base offset of its first batch.
-func (r *reading) rangeFrom(start int64, base kafka.Offset) (Range, error) {
+// rangeFrom returns the requested range, given the position and the base offset of its first batch. It reads the headers at
+// the range's end through `headers`.
+func (r *reading) rangeFrom(headers io.ReaderAt, start int64, base kafka.Offset) (Range, error) {
 	stop, end, known := r.last()
 	if known && stop-start <= r.maxBytes {
 		return Range{Position: start, Length: stop - start, Base: base, End: end}, nil
 	}
-	return r.cut(start, base, stop, r.maxBytes, r.minOne)
+	return r.cut(headers, start, base, stop, r.maxBytes, r.minOne)
 }
 
 // rememberEnd notes where the read ended, unless the log was cut since it began:
@@ -344,7 +356,7 @@ func (r *reading) last() (stop int64, end kafka.Offset, known bool) {
 
 // cut walks to the last batch that ends within maxBytes and below bound. It
 // begins at the last indexed batch that surely does.
-func (r *reading) cut(start int64, base kafka.Offset, stop, maxBytes int64, minOne bool) (Range, error) {
+func (r *reading) cut(headers io.ReaderAt, start int64, base kafka.Offset, stop, maxBytes int64, minOne bool) (Range, error) {
 	rng := Range{Position: start, Base: base, End: base}
 	limit := min(stop, start+maxBytes)
 	below := int64(r.bound - r.s.base)
@@ -353,7 +365,7 @@ func (r *reading) cut(start int64, base kafka.Offset, stop, maxBytes int64, minO
 		return rng, err
 	}
 	from := max(int64(e.Position), start)
-	w := logfile.NewWalk(r.s, r.s.name, from, r.size)
+	w := logfile.NewWalk(headers, r.s.name, from, r.size)
 	defer w.Close()
 	if from > start {
 		rng.Length = from - start

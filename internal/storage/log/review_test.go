@@ -200,7 +200,7 @@ func TestReview_CursorOfAReplacement(t *testing.T) {
 	l.mu.Lock()
 	l.mu.cursors.add(place{offset: 3, base: 0, position: 61}) // ... another one reads the new one ...
 	l.mu.Unlock()
-	if got, err := r.read(); err != nil || got.Position != want { // ... and the first goes on
+	if got, _, err := r.read(); err != nil || got.Position != want { // ... and the first goes on
 		t.Errorf("read at 3 gives %+v, %v, want position %d", got, err, want)
 	}
 }

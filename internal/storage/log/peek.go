@@ -1,0 +1,47 @@
+package log
+
+import "holdfast/internal/platform/vfs"
+
+// peekReader reads the headers at the far end of a range of old records. Where they are not in the page cache, it reads
+// them past it. A page that was loaded by itself would interrupt Linux's read-ahead, which then uses small pages for the
+// following megabytes, and makes every later step cost more.
+//
+// A verification reads other bytes than these. What they say therefore counts only after Deferred.confirmBounds.
+type peekReader struct {
+	s *Segment
+	// hasBypassed is true once a header has come past the page cache.
+	hasBypassed bool
+}
+
+// ReadAt implements io.ReaderAt.
+func (r *peekReader) ReadAt(p []byte, off int64) (int, error) {
+	if !r.readDirectly(p, off) {
+		return r.s.ReadAt(p, off)
+	}
+	r.hasBypassed = true
+	return len(p), nil
+}
+
+// readDirectly reports whether it has filled p. It leaves errors to the ordinary read.
+func (r *peekReader) readDirectly(p []byte, off int64) bool {
+	f, err := r.s.open()
+	if err != nil {
+		return false
+	}
+	defer r.s.done()
+	if f.Resident(off, 1) {
+		return false
+	}
+	direct, err := r.s.fsys.OpenFile(r.s.name, vfs.Direct)
+	if err != nil {
+		return false
+	}
+	defer direct.Close()
+	first, end := blockStart(off), off+int64(len(p))
+	blocks := vfs.AlignedBlock(int(blockStart(end+vfs.BlockSize-1) - first))
+	if n, _ := direct.ReadAt(blocks, first); first+int64(n) < end {
+		return false
+	}
+	copy(p, blocks[off-first:])
+	return true
+}
