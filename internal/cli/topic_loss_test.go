@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
 )
 
 // Retention deletes without asking, as no other command does: what exists now is counted,
@@ -63,5 +65,19 @@ func TestRetention_AsksBeforeItDeletesWhatWasNotCounted(t *testing.T) {
 		if code != 1 || !asked || !strings.Contains(said, "nothing was changed") {
 			t.Errorf("%s: status %d: %s%s", line, code, call.out, said)
 		}
+	}
+}
+
+func TestLowerRetention_NamesTheGroupsOfEachTopic(t *testing.T) {
+	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"})
+	at := func(input, line string) result { return hf(t, input, append(strings.Fields(line), "-b", addr)...) }
+	at("", "topic create a b -p 1").want(t, 0)
+	at("1\n2\n", "produce a").want(t, 0)
+	at("1\n2\n3\n", "produce b").want(t, 0)
+	at("", "group seek audit --topic a --to 1 --yes").want(t, 0)
+	at("", "group seek billing --topic b --to 1 --yes").want(t, 0)
+	const file = "[{name: a, configs: {retention.ms: 0}}, {name: b, configs: {retention.ms: 0}}]"
+	for _, line := range []string{"topic alter a b --set retention.ms=0", "topic apply -f -", "cluster config set log.retention.ms=0"} {
+		at(file, line+" --dry-run").want(t, 0, "records of a (1 unread by group audit)", "records of b (2 unread by group billing)")
 	}
 }

@@ -94,6 +94,7 @@ func (a *app) defaultsLosses(ctx context.Context, adm *kadm.Client, changes []ka
 
 func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.DefaultsChange, all kadm.ResourceConfigs) (losses []string) {
 	counted := 0
+	expiries := map[int]*plan.Expiry{} // The key is an index in `losses`, which holds the topic's name until the groups are known.
 	for _, t := range all {
 		before, changes := x.Of(t.Configs)
 		compacts, expires := before.BecomesCompacted(changes) || before.CompactsSooner(changes), len(before.Losses(changes)) > 0
@@ -107,7 +108,8 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 		if expires {
 			c := plan.Change{Topic: t.Name, Before: before, Configs: changes}
 			if e := plan.Expire(ctx, a.Client, c, a.Streams.Clock.Now()); e.Records > 0 || e.Unknown != nil {
-				losses = append(losses, topics.ExpiryText(t.Name, e))
+				expiries[len(losses)] = &e
+				losses = append(losses, t.Name)
 				continue
 			}
 		}
@@ -116,6 +118,10 @@ func (a *app) topicLosses(ctx context.Context, adm *kadm.Client, x health.Defaul
 				losses = append(losses, loss)
 			}
 		}
+	}
+	plan.AddUnread(ctx, a.Client, slices.Collect(maps.Values(expiries))...)
+	for i, e := range expiries {
+		losses[i] = topics.ExpiryText(losses[i], *e)
 	}
 	return losses
 }

@@ -253,7 +253,7 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		list, err = runSteps(ctx, plan, true)
 	}
 	if err == nil {
-		if err := a.allowLosses(alterationsOf(plan), o); err != nil {
+		if err := a.allowLosses(a.completeAlterations(ctx, plan), o); err != nil {
 			return err
 		}
 	}
@@ -266,13 +266,19 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 	return a.resultsHere(list, err)
 }
 
-func alterationsOf(topics []appliedTopic) (list []plan.TopicAlteration) {
+// completeAlterations adds the groups to the checked changes of settings, and returns those changes.
+func (a *App) completeAlterations(ctx context.Context, topics []appliedTopic) (list []plan.TopicAlteration) {
+	var plans []plan.Alteration
 	for _, t := range topics {
 		for _, s := range t.steps {
 			if s.settings != nil {
-				list = append(list, s.settings.Topics...)
+				plans = append(plans, *s.settings)
 			}
 		}
+	}
+	plan.AddGroups(ctx, a.Conn, plans...)
+	for _, p := range plans {
+		list = append(list, p.Topics...)
 	}
 	return list
 }
@@ -496,7 +502,7 @@ func (a *App) settingsStep(w wantedTopic, configs []kadm.Config, needsCopies boo
 	var p plan.Alteration
 	return applyStep{text: changeText(before, changes, 0, 0), settings: &p, do: func(ctx context.Context, check bool) (err error) {
 		if check {
-			p, err = plan.AlterTopics(ctx, a.Conn, q)
+			p, err = plan.AlterTopicsWithoutGroups(ctx, a.Conn, q)
 			return plan.FirstError(p.Topics, err)
 		}
 		err = plan.FirstError(p.Apply(ctx))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -81,6 +82,8 @@ type Expiry struct {
 	BackfillStays time.Duration
 	Unread        []Unread // Unread lists the groups that have not read all of these records, with the largest count first.
 	Unknown       error
+
+	lost topicLoss
 }
 
 // backfillAge is by how much a segment's timestamps must precede its first write for the segment to age from its last write.
@@ -106,6 +109,14 @@ type Compaction struct {
 
 // AlterTopics has the brokers validate a change of settings, and works out which records it would delete.
 func AlterTopics(ctx context.Context, conn *ops.Conn, q AlterationRequest) (Alteration, error) {
+	a, err := AlterTopicsWithoutGroups(ctx, conn, q)
+	AddGroups(ctx, conn, a)
+	return a, err
+}
+
+// AlterTopicsWithoutGroups is the first half of AlterTopics, for a caller that makes many plans. The plans are incomplete
+// until they have been passed to AddGroups.
+func AlterTopicsWithoutGroups(ctx context.Context, conn *ops.Conn, q AlterationRequest) (Alteration, error) {
 	adm := kadm.NewClient(conn.Client)
 	details, noIDs := describeTopics(ctx, conn, q.Topics...) // The permission to change settings does not include Describe.
 	before, err := SettingsOf(ctx, adm, q.Topics...)
@@ -131,6 +142,38 @@ func AlterTopics(ctx context.Context, conn *ops.Conn, q AlterationRequest) (Alte
 	return a, nil
 }
 
+// AddGroups adds to the plans which groups have not read the deleted records, and which new names in retention.groups have
+// no group. That needs all groups of the cluster, which are therefore read once for all plans.
+func AddGroups(ctx context.Context, conn *ops.Conn, plans ...Alteration) {
+	var topics []*TopicAlteration
+	var expiries []*Expiry
+	var named []string
+	for _, a := range plans {
+		for i := range a.Topics {
+			t := &a.Topics[i]
+			topics, expiries, named = append(topics, t), append(expiries, &t.Expiry), append(named, t.addedGroups()...)
+		}
+	}
+	AddUnread(ctx, conn.Client, expiries...)
+	slices.Sort(named)
+	missing := missingGroups(ctx, conn.Client, slices.Compact(named))
+	may := sync.OnceValue(func() clusterPermissions { return permissionsOf(ctx, conn) })
+	for _, t := range topics {
+		for _, name := range t.addedGroups() {
+			if _, isMissing := slices.BinarySearch(missing, name); isMissing {
+				t.Missing = append(t.Missing, name)
+			}
+		}
+		t.addUnknown(t.Expiry.Unknown)
+		if t.Expiry.Records > 0 {
+			t.addUnlistedGroups(may())
+		}
+	}
+}
+
+// addedGroups returns the names that are new in retention.groups.
+func (a *TopicAlteration) addedGroups() []string { return a.Waiting.without(a.Before.Waiting()) }
+
 func refusalIn(answers kadm.AlterConfigsResponses, topic string) error {
 	r, err := answers.On(topic, nil)
 	if err != nil {
@@ -148,7 +191,7 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	}
 	was := a.Before.Waiting()
 	a.Waiting = a.Before.waitingAfter(a.Configs)
-	a.SettingWarnings = settingWarnings(ctx, conn, values, a.Waiting.without(was))
+	a.SettingWarnings = settingWarnings(ctx, conn, values)
 	a.Schemas = a.schemaWarnings(ctx, conn)
 	a.Limits = append(a.Before.Losses(a.Configs), was.shortenedTo(a.Waiting)...)
 	a.Idle, a.Sooner = a.Before.ineffectiveLimits(a.Configs), a.Before.shortenedDelays(a.Configs)
@@ -161,10 +204,6 @@ func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	}
 	if len(a.Limits) > 0 {
 		a.Expiry = Expire(ctx, conn.Client, a.Change, conn.Clock.Now())
-		a.addUnknown(a.Expiry.Unknown)
-	}
-	if a.Expiry.Records > 0 {
-		a.addUnlistedGroups(permissionsOf(ctx, conn))
 	}
 }
 
@@ -233,7 +272,7 @@ func (a TopicAlteration) Kinds() []Kind {
 }
 
 // Expire counts the existing records that retention will delete under the new settings. Records that are kept for
-// the groups in retention.groups are not counted.
+// the groups in retention.groups are not counted. AddUnread completes the result.
 func Expire(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Expiry {
 	e, value := Expiry{}, c.Before.after(c.Configs)
 	if !strings.Contains(value(PolicyKey), "delete") {
@@ -295,9 +334,22 @@ func Expire(ctx context.Context, cl *kgo.Client, c Change, now time.Time) Expiry
 			e.Most += l.possible.to - s.from
 		}
 	}
-	if e.Records > 0 {
-		found := unreadIn(ctx, cl, topicLoss{c.Topic, lost, c.Before.Waiting().Groups})
-		e.Unread, e.Unknown = found.byTopic[c.Topic], cmp.Or(e.Unknown, found.unknown)
-	}
+	e.lost = topicLoss{c.Topic, lost, c.Before.Waiting().Groups}
 	return e
+}
+
+// AddUnread sets Unread in results of Expire. It reads the offsets of all groups once for all of them.
+func AddUnread(ctx context.Context, cl *kgo.Client, expiries ...*Expiry) {
+	expiries = slices.DeleteFunc(slices.Clone(expiries), func(e *Expiry) bool { return e.Records == 0 })
+	if len(expiries) == 0 {
+		return
+	}
+	losses := make([]topicLoss, len(expiries))
+	for i, e := range expiries {
+		losses[i] = e.lost
+	}
+	found := unreadIn(ctx, cl, losses...)
+	for _, e := range expiries {
+		e.Unread, e.Unknown = found.byTopic[e.lost.topic], cmp.Or(e.Unknown, found.unknownIn(e.lost.topic))
+	}
 }

@@ -72,7 +72,8 @@ func CreateTopics(ctx context.Context, conn *ops.Conn, q CreationRequest) (Creat
 		return Creation{}, err
 	}
 	groups := config.ParseGroups(display.Deref(q.Settings[config.GroupsKey])).Names()
-	c := Creation{SettingWarnings: settingWarnings(ctx, conn, q.Settings, groups), conn: conn, request: q}
+	c := Creation{SettingWarnings: settingWarnings(ctx, conn, q.Settings), conn: conn, request: q}
+	c.Missing = missingGroups(ctx, conn.Client, groups)
 	for _, topic := range q.Topics {
 		c.Topics = append(c.Topics, q.answerFor(topic, answers))
 	}

@@ -3,12 +3,9 @@ package plan
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/position"
@@ -31,9 +28,7 @@ func ReadersOf(ctx context.Context, cl *kgo.Client, topics []string) (readers ma
 					readers[topic][group] = true
 				}
 			}
-			if r.Err != nil && !errors.Is(r.Err, kerr.GroupAuthorizationFailed) && !errors.Is(r.Err, kerr.GroupIDNotFound) {
-				unknown = cmp.Or(unknown, fmt.Errorf("the offsets of group %q: %w", group, r.Err))
-			}
+			unknown = cmp.Or(unknown, offsetsFailure(group, r.Err))
 		}
 	}
 	return readers, unknown

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -167,7 +168,7 @@ func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
 	u, err := Unread{Group: group}, r.Err
 	readsAll := slices.Contains(t.named, group) && err == nil
 	if !readsAll && len(r.Committed[t.topic]) == 0 {
-		return u, err // Otherwise the cost would be the number of all groups times that of all deleted partitions.
+		return u, err
 	}
 	for p, l := range t.partitions {
 		c, committed := r.Committed.Lookup(t.topic, p)
@@ -183,12 +184,20 @@ func (t topicLoss) unreadBy(group string, r Progress) (Unread, error) {
 type unreadGroups struct {
 	byTopic        map[string][]Unread // Each list has the largest count first.
 	mayHaveOffsets bool                // mayHaveOffsets is false if no listed group has offsets in any of the topics.
-	unknown        error
-	unchecked      error // unchecked says why it is unknown whether all groups were listed.
+	unknown        error               // unknown is the first failure that concerns all topics.
+	failed         map[string]error    // failed has the first failure in the offsets of each topic.
+	unchecked      error               // unchecked says why it is unknown whether all groups were listed.
 }
 
+// unknownIn says why the groups of a topic may be incomplete.
+func (g *unreadGroups) unknownIn(topic string) error { return cmp.Or(g.unknown, g.failed[topic]) }
+
 func (g *unreadGroups) addGapsTo(gaps *Gaps) {
-	gaps.addUnknown(g.unknown)
+	err := g.unknown
+	for _, topic := range slices.Sorted(maps.Keys(g.failed)) {
+		err = cmp.Or(err, g.failed[topic])
+	}
+	gaps.addUnknown(err)
 	if g.unchecked != nil {
 		gaps.Unchecked = append(gaps.Unchecked, "whether all groups were listed: "+g.unchecked.Error())
 	}
@@ -198,18 +207,29 @@ func (g *unreadGroups) addGapsTo(gaps *Gaps) {
 // the offsets of each group once, however many topics there are.
 func unreadIn(ctx context.Context, cl *kgo.Client, topics ...topicLoss) unreadGroups {
 	groups, err := listGroups(ctx, cl)
-	found := unreadGroups{byTopic: map[string][]Unread{}, mayHaveOffsets: err != nil, unknown: err, unchecked: groups.Unchecked}
+	found := unreadGroups{byTopic: map[string][]Unread{}, failed: map[string]error{}, mayHaveOffsets: err != nil, unknown: err,
+		unchecked: groups.Unchecked}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	all := groups.Names()
+	all, byName, namedBy := groups.Names(), map[string]topicLoss{}, map[string][]string{}
 	for _, t := range topics {
-		all = append(all, t.named...)
+		all, byName[t.topic] = append(all, t.named...), t
+		for _, group := range t.named {
+			namedBy[group] = append(namedBy[group], t.topic)
+		}
 	}
 	slices.Sort(all)
 	for some := range slices.Chunk(slices.Compact(all), groupsAtOnce) {
 		for group, r := range progressWithUnstarted(ctx, cl, some...) {
-			for _, t := range topics {
-				found.add(t, group, r)
+			found.unknown = cmp.Or(found.unknown, offsetsFailure(group, r.Err))
+			found.mayHaveOffsets = found.mayHaveOffsets || r.Err != nil
+			// Visit only the group's own topics. Otherwise the cost would be the number of groups times that of topics.
+			own := slices.AppendSeq(slices.Clone(namedBy[group]), maps.Keys(r.Committed))
+			slices.Sort(own)
+			for _, topic := range slices.Compact(own) {
+				if t, isLost := byName[topic]; isLost {
+					found.add(t, group, r)
+				}
 			}
 		}
 	}
@@ -221,13 +241,21 @@ func unreadIn(ctx context.Context, cl *kgo.Client, topics ...topicLoss) unreadGr
 
 func (g *unreadGroups) add(t topicLoss, group string, r Progress) {
 	u, err := t.unreadBy(group, r)
-	if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {
-		g.unknown = cmp.Or(g.unknown, fmt.Errorf("the offsets of group %q: %w", group, err))
+	if err := offsetsFailure(group, err); err != nil {
+		g.failed[t.topic] = cmp.Or(g.failed[t.topic], err)
 	}
 	if u.Most > 0 {
 		g.byTopic[t.topic] = append(g.byTopic[t.topic], u)
 	}
-	g.mayHaveOffsets = g.mayHaveOffsets || err != nil || len(r.Committed[t.topic]) > 0
+	g.mayHaveOffsets = g.mayHaveOffsets || len(r.Committed[t.topic]) > 0
+}
+
+// offsetsFailure explains an error in a group's offsets. It returns nil for a group that is hidden or does not exist.
+func offsetsFailure(group string, err error) error {
+	if err == nil || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.GroupIDNotFound) {
+		return nil
+	}
+	return fmt.Errorf("the offsets of group %q: %w", group, err)
 }
 
 // evictedIn counts the offsets in `of` that only the store of a tiered topic has.

@@ -24,9 +24,9 @@ type SettingWarnings struct {
 	Schemas []string
 }
 
-// settingWarnings checks new values. `addedGroups` holds the names that are new in retention.groups.
-func settingWarnings(ctx context.Context, conn *ops.Conn, values map[string]*string, addedGroups []string) SettingWarnings {
-	w := SettingWarnings{Costs: costsOf(values), Missing: missingGroups(ctx, conn.Client, addedGroups)}
+// settingWarnings checks new values. It leaves Missing to the caller.
+func settingWarnings(ctx context.Context, conn *ops.Conn, values map[string]*string) SettingWarnings {
+	w := SettingWarnings{Costs: costsOf(values)}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if key, _ := config.TopicKey(name); key.Ignored != "" {
 			w.Ignored = append(w.Ignored, key)
