@@ -185,7 +185,11 @@ func (r Registry) list(ctx context.Context, places []versionKey, filter string, 
 	list := []Version{}
 	for some := range slices.Chunk(places, atOnce) {
 		var got []Version
-		err := r.Get(ctx, "/schemas"+s.query()+filter+"&offset="+strconv.Itoa(offset)+"&limit="+strconv.Itoa(len(some)), &got)
+		target := "/schemas" + s.query() + filter + "&offset=" + strconv.Itoa(offset) + "&limit=" + strconv.Itoa(len(some))
+		if some[0].number == schema.Latest { // Only a registry of the previous release needs the offset then.
+			target += "&fromSubject=" + url.QueryEscape(some[0].subject)
+		}
+		err := r.Get(ctx, target, &got)
 		if code := schema.CodeOf(err); err != nil && code != schema.NoSchema && code != schema.TooLarge {
 			return nil, err
 		}

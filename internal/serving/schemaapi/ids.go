@@ -172,18 +172,25 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 	if r.query.Get("ruleType") != "" { // No schema in this registry has a rule.
 		return []schemaResponse{}, nil
 	}
+	// Finding an offset means counting all subjects before it. So Holdfast's own clients also name the page's first subject.
+	page, first := r.page(), r.query.Get("fromSubject")
+	if first != "" {
+		page.offset = 0
+	}
 	var all []entry
-	for _, name := range r.names() {
-		versions := r.Versions(name, r.scope())
+	for name, versions := range r.names(first) {
 		if r.flag("latestOnly") && len(versions) > 1 {
 			versions = versions[len(versions)-1:]
 		}
 		for _, v := range versions {
 			all = append(all, entry{name, v})
 		}
+		if len(all)-page.offset >= page.limit {
+			break
+		}
 	}
 	list, size := []schemaResponse{}, 0
-	for _, e := range paged(r, all) {
+	for _, e := range within(page, all) {
 		x, err := r.showVersion(ctx, e.subject, e.version)
 		if err != nil {
 			return nil, err

@@ -120,19 +120,31 @@ func (r *request) scope() schemastore.Scope {
 	return schemastore.Live
 }
 
-// paged applies the query parameters offset and limit to a list. It never returns nil, which JSON would encode as
-// null.
-func paged[T any](r *request, list []T) []T {
+// window is the part of a list that the query parameters offset and limit select.
+type window struct{ offset, limit int }
+
+func (r *request) page() window {
+	w := window{limit: math.MaxInt}
 	if offset, err := strconv.Atoi(r.query.Get("offset")); err == nil && offset > 0 {
-		list = list[min(offset, len(list)):]
+		w.offset = offset
 	}
 	if limit, err := strconv.Atoi(r.query.Get("limit")); err == nil && limit > 0 {
-		list = list[:min(limit, len(list))]
+		w.limit = limit
 	}
+	return w
+}
+
+func within[T any](w window, list []T) []T {
+	list = list[min(w.offset, len(list)):]
+	return list[:min(w.limit, len(list))]
+}
+
+// paged returns the requested page of a list. It never returns nil, which JSON would encode as null.
+func paged[T any](r *request, list []T) []T {
 	if list == nil {
 		return []T{}
 	}
-	return list
+	return within(r.page(), list)
 }
 
 // bodyValuesMax limits the JSON values in a request body. A value of three bytes can take a hundred when it is decoded.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -12,22 +13,27 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// names returns the subjects that match the request's subjectPrefix and that the caller may describe.
-func (r *request) names() (list []string) {
-	prefix := strings.TrimPrefix(strings.TrimPrefix(r.query.Get("subjectPrefix"), ":*:"), defaultContext)
-	for name := range r.NamesFrom(prefix) {
-		if !strings.HasPrefix(name, prefix) {
-			break
-		}
-		if len(r.Versions(name, r.scope())) > 0 && r.mayDescribe(name) {
-			list = append(list, name)
+// names iterates over the subjects that match the request's subjectPrefix and that the caller may describe, starting at
+// `first`. It yields each with its versions in the request's scope.
+func (r *request) names(first string) iter.Seq2[string, []schema.Version] {
+	prefix, scope := strings.TrimPrefix(strings.TrimPrefix(r.query.Get("subjectPrefix"), ":*:"), defaultContext), r.scope()
+	return func(yield func(string, []schema.Version) bool) {
+		for name := range r.NamesFrom(max(prefix, first)) {
+			if !strings.HasPrefix(name, prefix) {
+				return
+			}
+			if versions := r.Versions(name, scope); len(versions) > 0 && r.mayDescribe(name) && !yield(name, versions) {
+				return
+			}
 		}
 	}
-	return list
 }
 
 func listSubjects(_ context.Context, r *request) (any, error) {
-	names := r.names()
+	var names []string
+	for name := range r.names("") {
+		names = append(names, name)
+	}
 	if r.scope() == schemastore.OnlyDeleted {
 		names = slices.DeleteFunc(names, func(name string) bool { return len(r.Versions(name, schemastore.Live)) > 0 })
 	}
