@@ -75,8 +75,9 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 		return nil
 	}
 	// Check for references only after all deletions, because the deleted versions may reference each other.
+	live := c.liveIDs()
 	for _, v := range going {
-		for _, id := range c.Referrers(subject, v.Number) {
+		for _, id := range live.referrers(subject, v.Number) {
 			for other, by := range c.VersionsWithID(id, Live) {
 				return schema.Errorf(schema.Referenced, "version %d of subject %q is referred to by version %d of subject %q: "+
 					"delete that first", v.Number, subject, by.Number, other)

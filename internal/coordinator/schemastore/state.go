@@ -264,11 +264,39 @@ func (s *State) Importers(id schema.ID) iter.Seq2[string, schema.ID] {
 
 // Referrers returns the ids of the schemas that reference the given subject version and that have a live version
 // themselves.
-func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
-	for id := range s.PinnedBy(subject, number) {
-		for range s.VersionsWithID(id, Live) {
+func (s *State) Referrers(subject string, number int32) []schema.ID {
+	return s.liveIDs().referrers(subject, number)
+}
+
+// liveIDs tells which schema ids have a live version. It reads the versions of a subject once, however many of the
+// subject's ids it is asked about. The state must not change while it is in use.
+type liveIDs struct {
+	state  *State
+	isRead map[string]bool
+	isLive map[use]bool
+}
+
+func (s *State) liveIDs() liveIDs { return liveIDs{s, map[string]bool{}, map[use]bool{}} }
+
+func (l liveIDs) has(id schema.ID) bool {
+	for subject := range l.state.SubjectsOf(id) {
+		if !l.isRead[subject] {
+			l.isRead[subject] = true
+			for _, v := range l.state.Versions(subject, Live) {
+				l.isLive[use{v.ID, subject}] = true
+			}
+		}
+		if l.isLive[use{id, subject}] {
+			return true
+		}
+	}
+	return false
+}
+
+func (l liveIDs) referrers(subject string, number int32) (ids []schema.ID) {
+	for id := range l.state.PinnedBy(subject, number) {
+		if l.has(id) {
 			ids = append(ids, id)
-			break
 		}
 	}
 	return ids
