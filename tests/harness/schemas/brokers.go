@@ -19,10 +19,11 @@ type Broker struct {
 	URL     string
 }
 
-// Brokers starts a cluster of n brokers with the schema registry enabled, and waits until all are ready.
-func Brokers(tb testing.TB, n int) []Broker {
+// Brokers starts a cluster of n brokers with the schema registry enabled, and waits until all are ready. `settings` are
+// further settings of each broker, as KEY=VALUE.
+func Brokers(tb testing.TB, n int, settings ...string) []Broker {
 	tb.Helper()
-	return start(tb, n, func(*rig.Place) {})
+	return start(tb, n, func(p *rig.Place) { p.Set = append(p.Set, settings...) })
 }
 
 // BrokersWithACLs is like Brokers, but the brokers enforce ACLs. Each user logs in with SASL/PLAIN or HTTP Basic and
