@@ -75,6 +75,7 @@
 //	submit.go     filling a group
 //	round_queue.go  the flush rounds that have not begun
 //	route.go      the journal or the bulk lane
+//	write_once.go  when small batches bypass the journal
 //	leave_bulk.go  from the bulk lane back to the journal
 //	grow.go       when the ring grows
 //	note.go       high watermarks that no append carries

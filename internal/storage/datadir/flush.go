@@ -321,6 +321,7 @@ func (d *Dir) note(g *group, first, last uint64, took time.Duration) {
 	for _, s := range g.notes {
 		d.holdLocked(s, first, last)
 	}
+	d.mu.router.saturation.becameDurable(bytes)
 	d.stats.Bytes.Add(bytes)
 	d.reread.Add(bytes)
 }

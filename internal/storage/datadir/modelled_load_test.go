@@ -146,8 +146,9 @@ func TestModelledDisks(t *testing.T) {
 		disk       diskSpeed
 		logs, rate int
 	}{
-		{basicVolume, 100, 0}, {basicVolume, 100, 25}, {basicVolume, 1000, 25},
-		{fastVolume, 100, 0}, {fastVolume, 100, 200}, {fastVolume, 1000, 200},
+		{basicVolume, 100, 0}, {basicVolume, 100, 25}, {basicVolume, 100, 45}, {basicVolume, 100, 70},
+		{basicVolume, 1000, 0}, {basicVolume, 1000, 25},
+		{fastVolume, 100, 0}, {fastVolume, 100, 200}, {fastVolume, 100, 550}, {fastVolume, 1000, 200},
 		{nvmeDisk, 100, 0}, {nvmeDisk, 100, 200}, {nvmeDisk, 1000, 200},
 	} {
 		t.Run(fmt.Sprintf("%s/logs=%d/rate=%d", c.disk.name, c.logs, c.rate), func(t *testing.T) {

@@ -63,6 +63,7 @@ type router struct {
 	rounds [roundsJudged]time.Duration // the durations of the last flush rounds, minus their transfer time
 	// used and size are the used and total bytes of the journal after the last flush round.
 	used, size int64
+	saturation saturation
 }
 
 func (r *router) appended(bytes int64, now time.Time) {

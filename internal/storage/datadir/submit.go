@@ -41,6 +41,7 @@ type logState struct {
 	unsent int64
 	listed bool
 	lag    indexLag
+	load   logLoad
 }
 
 // group is what one flush round makes durable.
@@ -207,9 +208,11 @@ func (d *Dir) queueLocked(state *logState, target Flushable, e *journal.Entry, d
 func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *journal.Entry, data []byte) bool {
 	gap := span.Base > state.covered
 	state.covered = max(state.covered, span.End)
-	d.mu.router.appended(span.Length, d.o.Env.Clock.Now())
+	now := d.o.Env.Clock.Now()
+	d.mu.router.appended(span.Length, now)
+	isWrittenOnce := d.mu.router.saturation.appended(&state.load, span.Length, span.Largest <= smallBatch, now)
 	room := d.mu.router.maxPerLog(d.mu.queue.bytes+d.mu.bulk.copied+span.Length, span.Largest) - state.queued
-	if gap || d.o.noPayload {
+	if gap || isWrittenOnce || d.o.noPayload {
 		room = 0
 	}
 	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && span.Length <= room && state.fenced < d.mu.queue.first {
