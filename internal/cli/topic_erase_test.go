@@ -86,3 +86,17 @@ func TestTopicErase_FindsATopicThatWasUndeletedUnderAnotherName(t *testing.T) {
 	a.run("topic erase sales").want(t, 10, "the store has objects of a purged topic")
 	a.run("topic erase other --check").without(t, "the store has objects")
 }
+
+// Only the older restore point knows the topic by its first name.
+func TestTopicErase_FindsARenamedTopicByItsFirstName(t *testing.T) {
+	t.Parallel()
+	a := startArchived(t)
+	a.point()
+	a.run("topic delete orders --yes").want(t, 0)
+	a.run("topic undelete orders --as sales").want(t, 0)
+	a.point()
+	a.run("topic delete sales --now --yes").want(t, 0)
+	for _, name := range []string{"orders", "sales"} {
+		a.run("topic erase "+name+" --check").want(t, 10, "the store has objects of a purged topic")
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/healthcheck"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
@@ -35,4 +36,13 @@ func (n *Node) fillCleaner(v *admin.View) { v.Cleaner = admin.Cleaner(n.cleaner.
 func (n *Node) isCompacting(p *partition.Partition) bool {
 	report, _ := n.cleaner.Report(p)
 	return report.Busy
+}
+
+// compactionPause implements compactionsvc.Options.Pause.
+func (n *Node) compactionPause(p *partition.Partition) (state, ending string) {
+	t := n.quorum.Image().TopicByID(p.ID().TopicID)
+	if t == nil {
+		return "", ""
+	}
+	return policy.CompactionPause(n.broker.Settings(), t)
 }

@@ -268,7 +268,7 @@ func (n *Node) build(background context.Context) {
 	n.pushes = newPushes(n)
 	n.cleaner = compactionsvc.New(compactionsvc.Options{Env: n.o.Env, Log: n.o.Log, Disk: n.dir, Faults: n.plant.cleaner(),
 		Settings:  func() config.Cleaner { return n.broker.Settings().CleanerIn(n.o.Memory) },
-		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }})
+		Confirmer: func() compactionsvc.Confirmer { return n.broker.Confirmer() }, Pause: n.compactionPause})
 	n.readers = &groupquery.Querier{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log}
 	n.notices = groupgaps.New(groupgaps.Options{Self: id.NodeID, Image: n.quorum.Image, Send: n.send, Clock: n.o.Env.Clock, Log: n.o.Log})
 	n.tierReader = newTierReader(n)

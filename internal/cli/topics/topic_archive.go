@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/erasure"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -90,24 +89,14 @@ func (a *App) noteArchivedCopy(ctx context.Context) {
 
 // noteSplitChunks says which offsets below the log start offsets `starts` stay in new restore points.
 func (a *App) noteSplitChunks(ctx context.Context, topic string, starts map[kafka.PartitionIndex]kafka.Offset) {
-	for some := range slices.Chunk(slices.Sorted(maps.Keys(starts)), archivecall.TrimStartsMax) {
-		trim := archivecall.Trim{Topic: topic, Starts: map[kafka.PartitionIndex]kafka.Offset{}}
-		for _, p := range some {
-			trim.Starts[p] = starts[p]
-		}
-		short, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
-		answer, err := ops.CallArchive(short, a.Conn, archivecall.Call{Kind: archivecall.PreviewTrim, Trim: trim})
-		cancel()
-		if err != nil {
-			if a.archiveOutline(ctx).Archive != "" {
-				a.Talk("The backup store keeps trimmed records whose object also has later records. Their offsets are unknown: %s",
-					display.Clean(err.Error()))
-			}
-			return
-		}
-		for _, c := range answer.SplitChunks {
-			a.Talk("partition %d: the trimmed offsets %d to %d stay in the backup store until the log start reaches %d, "+
-				"because their object also has later records", c.Partition, c.From, c.Start-1, c.To)
-		}
+	short, cancel := context.WithTimeout(ctx, cmp.Or(a.AnswerTimeout, ops.TimeoutOverhead))
+	defer cancel()
+	r, err := ops.CallErasure(short, a.Conn, erasure.Call{Topic: topic, Step: erasure.PreviewTrim, Starts: starts})
+	if err != nil && a.archiveOutline(ctx).Archive != "" {
+		r.Notes = []string{"The backup store keeps trimmed records whose object also has later records. Their offsets are unknown: " +
+			err.Error()}
+	}
+	for _, text := range r.Notes {
+		a.Talk("%s", display.Clean(text))
 	}
 }

@@ -300,7 +300,9 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 		return err
 	}
 	var list []topicResult
+	starts := map[kafka.PartitionIndex]kafka.Offset{}
 	for _, s := range t.Steps {
+		starts[kafka.PartitionIndex(s.Partition)] = kafka.Offset(max(s.Start, s.Target))
 		if s.StopsAtTransaction {
 			a.Talk("partition %d keeps offsets %d and later: an open transaction begins there (`holdfast txn list`)", s.Partition, s.Target)
 		}
@@ -315,11 +317,7 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 		return t.Refusal
 	}
 	a.warner().trim(t, o.force)
-	starts := map[kafka.PartitionIndex]kafka.Offset{}
 	if o.dryRun || t.IsEmpty() {
-		for _, s := range t.Steps {
-			starts[kafka.PartitionIndex(s.Partition)] = kafka.Offset(max(s.Start, s.Target))
-		}
 		a.noteSplitChunks(ctx, topic, starts)
 		return a.resultsHere(list, nil)
 	}
@@ -337,9 +335,9 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 		case r.Err != nil:
 			list[i] = failed(topic, r.Err, "")
 			list[i].Partition = &r.Partition
+			delete(starts, kafka.PartitionIndex(r.Partition))
 		case r.Records() > 0:
 			list[i].Result, list[i].Detail = "trimmed", fmt.Sprintf("begins at %d", r.LogStart)
-			starts[kafka.PartitionIndex(r.Partition)] = kafka.Offset(r.LogStart)
 		}
 	}
 	a.noteSplitChunks(ctx, topic, starts)

@@ -142,11 +142,6 @@ const (
 	compactPollMax   = time.Second
 )
 
-// pausedError is the error of compactTopic for a topic whose compaction is paused.
-type pausedError struct{ *compaction.Pause }
-
-func (e *pausedError) Error() string { return display.Clean(e.String() + ". " + e.Ending) }
-
 // compactTopic asks the topic's in-sync replicas to compact now and, without o.noWait, waits until they finish and
 // have asked for a new backup upload. Other replicas compact once they have caught up.
 func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, o topicCompact) (result, detail string, err error) {
@@ -177,8 +172,8 @@ func (a *App) compactTopic(ctx context.Context, d kadm.TopicDetail, o topicCompa
 		var state string
 		for _, r := range reports {
 			switch {
-			case r.Pause != nil:
-				return "", "", &pausedError{r.Pause}
+			case r.Pause != "":
+				return "", "", errors.New(display.Clean(r.Pause))
 			case r.Stuck:
 				return "", "", fmt.Errorf("partition %d on broker %d: %s", r.Partition, r.Broker, display.Clean(r.State))
 			case r.Busy && o.skipsTransactions && strings.HasSuffix(r.State, compaction.HeldByTransaction):

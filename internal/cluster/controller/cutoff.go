@@ -38,20 +38,11 @@ func (c NoteCutOff) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// retireUndeleted records the last name of each undeleted topic that the decision purges. Its restore points may have only an
-// earlier name, by which an erasure would not find its objects.
-func (d *decision) retireUndeleted() {
-	a := d.image.Archive()
-	if !a.IsOwned() || d.image.FeatureLevel() < meta.LevelRelease080 {
-		return
-	}
-	for _, r := range d.records {
-		removal, is := r.(*meta.RemoveTopic)
-		if !is {
-			continue
-		}
-		if t := d.image.TopicByID(removal.ID); t.Restored { // The restore point in progress may still include the topic.
-			d.emit(&meta.Retired{ID: t.ID, Since: a.NextPoint + 1, Name: t.PlainName()})
-		}
+// removeTopic purges a topic. If it was ever undeleted, its last name is recorded, because its restore points may have only
+// an earlier name, by which an erasure would not find its objects.
+func (d *decision) removeTopic(t *meta.Topic) {
+	d.emit(&meta.RemoveTopic{ID: t.ID})
+	if a := d.image.Archive(); t.Restored && a.IsOwned() && d.image.FeatureLevel() >= meta.LevelRelease080 {
+		d.emit(&meta.Retired{ID: t.ID, Since: a.NextPoint + 1, Name: t.PlainName()}) // The restore point in progress may include it.
 	}
 }

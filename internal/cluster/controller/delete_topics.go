@@ -28,7 +28,7 @@ func (c DeleteTopics) decide(d *decision) (Reply, error) {
 		if d.keepsDeleted() && !c.Now && t.Name != kafka.MetadataTopic { // an older version let that one be made, and it has no log
 			d.softDelete(t, c)
 		} else {
-			d.emit(&meta.RemoveTopic{ID: t.ID})
+			d.removeTopic(t)
 		}
 	}
 	d.raiseEpochs(deleted)

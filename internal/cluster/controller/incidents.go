@@ -195,8 +195,7 @@ func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 	return []meta.Incident{x}, nil
 }
 
-// noteIncidents emits the loss ledger entries for the decision's records, and the names that its purges must not forget. It
-// runs at the end of a decision.
+// noteIncidents emits the loss ledger entries for the decision's records. It runs at the end of a decision.
 func (d *decision) noteIncidents(by kafka.Principal) error {
 	shortened, err := d.shortenedPolicy()
 	if err != nil {
@@ -206,6 +205,5 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Clipped())
 	}
-	d.retireUndeleted()
 	return nil
 }

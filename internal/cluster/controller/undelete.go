@@ -162,7 +162,7 @@ func (c PurgeTopics) decide(d *decision) (Reply, error) {
 
 func (d *decision) purge(topics []*meta.Topic, reason string) {
 	for _, t := range topics {
-		d.emit(&meta.RemoveTopic{ID: t.ID})
+		d.removeTopic(t)
 	}
 	d.purgedFor = reason
 	d.raiseEpochs(topics)

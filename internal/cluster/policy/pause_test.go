@@ -25,10 +25,7 @@ func TestCompactionPause_NamesEveryPauseOfInForce(t *testing.T) {
 		{plain.InForce(map[string]string{config.DeletionPausedKey: "true"}, nil), meta.Topic{Lifecycle: held},
 			"paused: deletion.paused=true"},
 	} {
-		got := ""
-		if pause := policy.CompactionPause(c.broker, &c.topic); pause != nil {
-			got = pause.String()
-		}
+		got, _ := policy.CompactionPause(c.broker, &c.topic)
 		settings, _ := policy.InForce(c.broker, &c.topic)
 		if isPaused := settings.MinCompactionLagMs == math.MaxInt64; isPaused != (got != "") || !strings.Contains(got, c.want) {
 			t.Errorf("pause = %q with a lag of %d, want %q", got, settings.MinCompactionLagMs, c.want)

@@ -47,8 +47,6 @@ const (
 	// PreviewExpiry shows what a shorter backup history would delete. It uses HistoryChange. The reply has
 	// Expiring.
 	PreviewExpiry Kind = "foresee"
-	// PreviewTrim shows which trimmed offsets the backup keeps. It uses Trim. The reply has SplitChunks.
-	PreviewTrim Kind = "preview-trim"
 )
 
 // Only brokers send these calls, to other brokers or to the controller.
@@ -137,25 +135,6 @@ type Call struct {
 
 	Throttling    ThrottleChange `json:"throttling,omitzero"`
 	HistoryChange HistoryChange  `json:"shorter,omitzero"`
-	Trim          Trim           `json:"trim,omitzero"`
-}
-
-// TrimStartsMax is how many partitions one Trim may have, unless an administrator sends it.
-const TrimStartsMax = 100
-
-// Trim has the log start offsets of a topic's partitions after a trim.
-type Trim struct {
-	Topic  string                                `json:"topic"`
-	Starts map[kafka.PartitionIndex]kafka.Offset `json:"starts"`
-}
-
-// SplitChunk is a stored chunk with the offsets [From, To), of which those below Start are trimmed. New restore points
-// list the whole chunk until the log start reaches To.
-type SplitChunk struct {
-	Partition kafka.PartitionIndex `json:"partition"`
-	From      kafka.Offset         `json:"from"`
-	Start     kafka.Offset         `json:"start"`
-	To        kafka.Offset         `json:"to"`
 }
 
 // ThrottleChange sets a new rate limit for a running restore.
@@ -271,8 +250,6 @@ type Reply struct {
 
 	Shortfall Shortfall      `json:"shortfall,omitzero"`
 	Expiring  *ExpiryPreview `json:"expiring,omitzero"`
-
-	SplitChunks []SplitChunk `json:"split_chunks,omitzero"`
 
 	// Health is the verification state of Point. It is set if the replying cluster reads that restore point back,
 	// or if the point has expired.

@@ -9,13 +9,12 @@ const (
 	Administrators Permission = iota + 1
 	Brokers
 	Configurers // Configurers are principals that may shorten the backup history, and so may preview what that deletes.
-	Trimmers    // Trimmers are principals that may delete the records of the call's topic.
 )
 
 var permissions = map[Kind]Permission{
 	List: Administrators, Show: Administrators, Verify: Administrators,
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
-	Restore: Administrators, Finish: Administrators, Throttle: Administrators, PreviewExpiry: Configurers, PreviewTrim: Trimmers,
+	Restore: Administrators, Finish: Administrators, Throttle: Administrators, PreviewExpiry: Configurers,
 	GetBrokerStatus: Brokers, GetControllerStatus: Brokers, GetOffsets: Brokers, GetGroups: Brokers,
 	UploadTo: Brokers, CheckLocal: Brokers, PointLocal: Brokers, ReadBack: Brokers, Compare: Brokers, SkipFailing: Brokers,
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/protocol/kafka"
 )
 
 // manifestLookup checks whether a manifest lists a given object, and reads the manifest and its pages only as
@@ -53,18 +52,4 @@ func (c *manifestLookup) lists(ctx context.Context, e archive.Entry, damaged []s
 	}
 	found, _ := entryAt(chunks, last)
 	return found.Name == e.Name, nil
-}
-
-// ChunkFrom returns the manifest's first chunk that ends above an offset, or the zero Entry if there is none.
-func (a Archive) ChunkFrom(ctx context.Context, id kafka.TopicIDPartition, manifest archive.Object, offset kafka.Offset) (
-	archive.Entry, error) {
-	l, err := a.readManifest(ctx, archive.Dir(id), manifest)
-	l = l.From(offset)
-	if err == nil && len(l.Pages) > 0 {
-		l, err = a.readPage(ctx, archive.Dir(id), l.Pages[0], l.Start)
-	}
-	if err != nil || len(l.Chunks) == 0 {
-		return archive.Entry{}, err
-	}
-	return l.Chunks[0], nil
 }

@@ -32,7 +32,7 @@
 //	rebuild.go          replacing a lost manifest or page
 //	extent.go           reading any part of a partition, in parallel
 //	schemas.go          reading the schemas of a restore point
-//	contents.go         whether a manifest lists an object, and which chunk has an offset
+//	contents.go         whether a manifest lists an object
 //	erasure.go          which chunks can hold deleted records
 //	reader.go           the read-only calls, and the list of restore points
 //	choose.go           selecting the restore point that a call means

@@ -3,7 +3,6 @@ package archivestore
 import (
 	"context"
 	"maps"
-	"math/bits"
 	"slices"
 	"sort"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/erasure"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/parallel"
 	"holdfast/internal/protocol/kafka"
 )
@@ -19,15 +19,16 @@ import (
 // a manifest has none of these records, no later version uploads them, unless it is the manifest's Lowered or Break.
 type ErasureCheck struct {
 	Archive
+	*erasure.Survey
 	Image  *meta.Image
 	Points []meta.PointID // Points are the restore points that the store lists, the oldest first.
 }
 
 // checkedPartition is a partition whose chunks are being checked.
 type checkedPartition struct {
-	erasure.StoredPartition
+	erasure.Log // Log is the leader's log at the cut-off.
+	erasure.Findings
 	id     kafka.TopicIDPartition
-	erased erasure.Erased
 	chunks []string
 	// reference is the oldest manifest that is known to have no deleted records. Its Version is 0 if there is none.
 	reference archive.Partition
@@ -35,20 +36,18 @@ type checkedPartition struct {
 	versionMin int64
 }
 
-// Partitions describes the objects of the partitions in `erased`. It also returns the oldest restore point without the
-// deleted records, or the zero id if there is none yet.
-func (c ErasureCheck) Partitions(ctx context.Context, topic kafka.TopicID, erased map[kafka.PartitionIndex]erasure.Erased) (
-	found []erasure.StoredPartition, firstErased meta.PointID, _ error) {
+// Copies returns the copies in the topic's partitions that have deleted records. It also returns the oldest restore point
+// without those records, or the zero id if there is none yet.
+func (c ErasureCheck) Copies(ctx context.Context) (copies []erasure.Copy, firstErased meta.PointID, _ error) {
 	var all []*checkedPartition
-	for _, index := range slices.Sorted(maps.Keys(erased)) {
-		all = append(all, &checkedPartition{id: kafka.TopicIDPartition{TopicID: topic, Partition: index}, erased: erased[index]})
+	for _, l := range c.AtCutOff() {
+		if l.HasDeleted() {
+			all = append(all, &checkedPartition{Log: l, id: kafka.TopicIDPartition{TopicID: c.Topic.ID, Partition: l.Partition}})
+		}
 	}
-	if err := parallel.Try(len(all), readsAtOnce, func(i int) error { return c.checkCurrent(ctx, all[i]) }); err != nil {
-		return nil, firstErased, err
-	}
+	err := parallel.Try(len(all), readsAtOnce, func(i int) error { return c.checkCurrent(ctx, all[i]) })
 	needsNoPoint := func(p *checkedPartition) bool { return p.reference.Version == 0 || len(p.chunks) == 0 }
 	current := slices.DeleteFunc(slices.Clone(all), needsNoPoint)
-	var err error
 	first := sort.Search(len(c.Points), func(i int) (isErased bool) {
 		if err == nil && len(current) > 0 {
 			isErased, err = c.tryReference(ctx, c.Points[i], current)
@@ -62,43 +61,54 @@ func (c ErasureCheck) Partitions(ctx context.Context, topic kafka.TopicID, erase
 		err = parallel.Try(len(all), readsAtOnce, func(i int) error { return c.checkOlder(ctx, all[i]) })
 	}
 	for _, p := range all {
-		found = append(found, p.StoredPartition)
+		copies = append(copies, p.Copies...)
 	}
-	return found, firstErased, err
+	return copies, firstErased, err
 }
 
 // checkCurrent lists the partition's chunks, and makes its current manifest the reference if that has no deleted records.
-func (c ErasureCheck) checkCurrent(ctx context.Context, p *checkedPartition) (err error) {
-	p.Partition = p.id.Partition
+func (c ErasureCheck) checkCurrent(ctx context.Context, p *checkedPartition) error {
 	names, err := c.NamesOf(ctx, p.id)
 	p.chunks = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(name, "."+archive.KindChunk) })
 	m := c.Image.Manifest(p.id)
 	if err != nil || m == nil || !c.Image.Archive().IsOwned() {
 		return err
 	}
-	p.HasManifest, p.versionMin = true, max(m.Lowered, m.Break)
-	current := archive.Partition{Version: m.Version, Manifest: archive.ObjectOf(m)}
-	if current.Manifest.Name != "" {
-		p.IsUncompacted, p.IsUntrimmed = m.Cleaned < p.erased.Cleaned || m.Reaped < p.erased.Reaped, m.Start < p.erased.Start
+	manifest := archive.ObjectOf(m)
+	if manifest.Name != "" && (m.Cleaned < p.SupersedeEnd || m.Reaped < p.Reaped) {
+		p.Add(p.Partition, 0, erasure.Place{Kind: erasure.Backup, Remedy: c.Call.Again() + " It asks for a new upload.",
+			Detail: "new restore points still get values or tombstones that compaction has removed"})
 	}
-	p.FirstChunkEnd, err = c.trimmedChunkEnd(ctx, p, current.Manifest, p.erased.Start)
-	if !p.IsUncompacted && !p.IsUntrimmed && p.FirstChunkEnd == 0 {
-		p.reference = current
+	if manifest.Name != "" && m.Start < p.Start {
+		p.Add(p.Partition, 0, erasure.Place{Kind: erasure.Backup, Detail: "the backup or tier has not followed the log start yet",
+			Remedy: "The next restore point does that; `holdfast archive point` makes one now."})
+	}
+	chunk, err := c.TrimmedChunk(ctx, p.id, manifest, p.Start, p.Start)
+	if chunk.To > 0 {
+		p.AddTrimmed(p.Partition, chunk.From, chunk.To)
+	}
+	if len(p.Copies) == 0 {
+		p.reference, p.versionMin = archive.Partition{Version: m.Version, Manifest: manifest}, max(m.Lowered, m.Break)
 	}
 	return err
 }
 
-// trimmedChunkEnd returns the end of a manifest's first chunk that ends above `from` if it has trimmed records, and otherwise 0.
-func (c ErasureCheck) trimmedChunkEnd(ctx context.Context, p *checkedPartition, manifest archive.Object, from kafka.Offset) (
-	kafka.Offset, error) {
-	if manifest.Name == "" || p.erased.Start == 0 {
-		return 0, nil
+// TrimmedChunk returns the manifest's first chunk that ends above `from`, if that chunk begins below the log start offset
+// `start`. Otherwise it returns the zero Entry.
+func (a Archive) TrimmedChunk(ctx context.Context, id kafka.TopicIDPartition, manifest archive.Object, from, start kafka.Offset) (
+	archive.Entry, error) {
+	if manifest.Name == "" || start == 0 {
+		return archive.Entry{}, nil
 	}
-	e, err := c.ChunkFrom(ctx, p.id, manifest, from)
-	if e.From >= p.erased.Start {
-		return 0, err
+	l, err := a.readManifest(ctx, archive.Dir(id), manifest)
+	l = l.From(from)
+	if err == nil && len(l.Pages) > 0 {
+		l, err = a.readPage(ctx, archive.Dir(id), l.Pages[0], l.Start)
 	}
-	return e.To, err
+	if err != nil || len(l.Chunks) == 0 || l.Chunks[0].From >= start {
+		return archive.Entry{}, err
+	}
+	return l.Chunks[0], nil
 }
 
 // tryReference makes a restore point the reference of the partitions if it has no deleted records of any of them.
@@ -107,16 +117,17 @@ func (c ErasureCheck) tryReference(ctx context.Context, id meta.PointID, all []*
 	if err != nil {
 		return false, unlessDamage(err)
 	}
-	topic := point.ByID()[all[0].id.TopicID]
+	topic := point.ByID()[c.Topic.ID]
 	for _, p := range all {
 		x := topic.Partition(p.Partition)
-		if x.Version < max(p.versionMin, 1) || x.From < p.erased.Start || x.Cleaned < p.erased.Cleaned || x.Reaped < p.erased.Reaped {
+		if x.Version < max(p.versionMin, 1) || x.From < p.Start || x.Cleaned < p.SupersedeEnd || x.Reaped < p.Reaped {
 			return false, nil
 		}
 	}
 	ends := make([]kafka.Offset, len(all))
-	err = parallel.Try(len(all), readsAtOnce, func(i int) (err error) { // A point's manifest may begin below the point's From.
-		ends[i], err = c.trimmedChunkEnd(ctx, all[i], topic.Partition(all[i].Partition).Manifest, 0)
+	err = parallel.Try(len(all), readsAtOnce, func(i int) error { // A point's manifest may begin below the point's From.
+		chunk, err := c.TrimmedChunk(ctx, all[i].id, topic.Partition(all[i].Partition).Manifest, 0, all[i].Start)
+		ends[i] = chunk.To
 		return err
 	})
 	if err != nil || slices.Max(ends) > 0 {
@@ -139,61 +150,57 @@ func unlessDamage(err error) error {
 // checkOlder looks for chunks that are not newer than the reference, and not part of it. Without a reference, all chunks count.
 func (c ErasureCheck) checkOlder(ctx context.Context, p *checkedPartition) error {
 	listed, err := c.listedNames(ctx, archive.Dir(p.id), p.reference.Manifest, nil)
-	p.HasOlder = slices.ContainsFunc(p.chunks, func(name string) bool {
+	hasOlder := slices.ContainsFunc(p.chunks, func(name string) bool {
 		version, _ := archive.VersionOf(name)
 		return p.reference.Version == 0 || version <= p.reference.Version && !listed[name]
 	})
+	if hasOlder {
+		p.Add(p.Partition, 0, erasure.Place{Kind: erasure.RestorePoints,
+			Detail: "older restore points or failed uploads have objects in the store"})
+	}
 	return err
 }
 
-// Purged returns the topics that have chunks in the store and are not in the metadata, unless a restore point shows that
-// they had another name than `name`. It reads at most 256 restore points.
-func (c ErasureCheck) Purged(ctx context.Context, name string) ([]kafka.TopicID, error) {
-	const pointsMax = 256
-	ids, err := c.Topics(ctx)
-	ids = slices.DeleteFunc(ids, func(id kafka.TopicID) bool { return c.Image.TopicByID(id) != nil })
-	named := map[kafka.TopicID]bool{}
+// Purged returns the topics that have objects in the store and are not in the metadata, unless they are known to have had
+// another name than the survey's.
+func (c ErasureCheck) Purged(ctx context.Context, now clock.Clock) (purged []kafka.TopicID, _ error) {
+	exists := func(id kafka.TopicID) bool { return c.Image.TopicByID(id) != nil }
+	reversed := slices.Clone(c.Points)
+	slices.Reverse(reversed)
+	ids := map[kafka.TopicID]bool{}
+	for _, points := range [][]meta.PointID{c.Points, reversed} { // One search finds each topic's last name, the other its first.
+		search := topicSearch{archive: c.Archive, points: points, isKnown: exists}
+		others, err := search.run(ctx, now)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(ids, search.unseen)
+		for _, t := range others.Topics {
+			if t.Name == c.Call.Topic {
+				ids[kafka.TopicID(t.ID)] = true
+			}
+		}
+	}
 	for r := range c.Image.Retired() { // Restore points may know only an earlier name.
-		named[r.ID] = r.Name == name
-	}
-	// A topic is in consecutive points, so those with the longest gaps between them are read first.
-	order := make([]int, len(c.Points))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortStableFunc(order, func(x, y int) int { return bits.TrailingZeros(uint(y)) - bits.TrailingZeros(uint(x)) })
-	others := map[kafka.TopicID]bool{}
-	for batch := range slices.Chunk(order[:min(len(order), pointsMax)], readsAtOnce) {
-		if err != nil || !slices.ContainsFunc(ids, func(id kafka.TopicID) bool { return !named[id] && !others[id] }) {
-			break
-		}
-		points := make([]*archive.Point, len(batch))
-		err = parallel.Try(len(batch), readsAtOnce, func(i int) (err error) {
-			points[i], err = c.Point(ctx, c.Points[batch[i]])
-			return unlessDamage(err)
-		})
-		for _, point := range slices.DeleteFunc(points, func(p *archive.Point) bool { return p == nil }) {
-			for _, t := range point.Body.Topics {
-				id := kafka.TopicID(t.ID)
-				named[id], others[id] = named[id] || t.Name == name, others[id] || t.Name != name
-			}
+		if r.Name == c.Call.Topic {
+			ids[r.ID] = true
 		}
 	}
-	var purged []kafka.TopicID
-	for _, id := range ids {
-		if err == nil && (named[id] || !others[id]) {
-			var hasObjects bool
-			if hasObjects, err = c.hasObjects(ctx, id); hasObjects {
-				purged = append(purged, id)
-			}
+	for id := range ids {
+		hasObjects, err := c.hasObjects(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if hasObjects {
+			purged = append(purged, id)
 		}
 	}
-	return purged, err
+	return purged, nil
 }
 
 // hasObjects reports whether a topic has any object. A store in a directory can keep empty directories.
 func (c ErasureCheck) hasObjects(ctx context.Context, topic kafka.TopicID) (bool, error) {
-	partitions, err := c.Archive.Partitions(ctx, topic)
+	partitions, err := c.Partitions(ctx, topic)
 	for _, id := range partitions {
 		if names, err := c.NamesOf(ctx, id); err != nil || len(names) > 0 {
 			return len(names) > 0, err

@@ -32,25 +32,30 @@ func (c *ChosenPoint) SameNameTopics(ctx context.Context, now clock.Clock, names
 	if err != nil {
 		return OtherTopics{}, err
 	}
-	return (&topicSearch{c: c, points: roll.Points, names: names}).run(ctx, now)
+	return c.search(roll.Points, names).run(ctx, now)
 }
 
 // TopicsOnlyIn searches the restore points `points` for topics, of any name, that are not in this point.
 func (c *ChosenPoint) TopicsOnlyIn(ctx context.Context, now clock.Clock, points []meta.PointID) (OtherTopics, error) {
-	return (&topicSearch{c: c, points: points}).run(ctx, now)
+	return c.search(points, nil).run(ctx, now)
 }
 
-// topicSearch bisects the list of restore points to find topics that the chosen point lacks. A topic appears in
+func (c *ChosenPoint) search(points []meta.PointID, names map[string]bool) *topicSearch {
+	known := c.ByID()
+	return &topicSearch{archive: c.Archive, points: points, names: names, isKnown: func(id kafka.TopicID) bool { return known[id] != nil }}
+}
+
+// topicSearch bisects the list of restore points to find the topics that are not known. A topic appears in
 // consecutive points, and has a directory in the store if it has records. So for most archives no point has to be
 // read, and for the others only a few.
 type topicSearch struct {
-	c      *ChosenPoint
-	points []meta.PointID
-	names  map[string]bool // names are the topic names to find; nil means all.
+	archive Archive
+	isKnown func(kafka.TopicID) bool
+	points  []meta.PointID
+	names   map[string]bool // names are the topic names to find; nil means all.
 
 	// unseen has the topics that have a directory in the store, but have not been found in any restore point yet.
 	unseen     map[kafka.TopicID]bool
-	known      map[kafka.TopicID]*archive.Topic
 	found      map[archive.TopicID]topicMatch
 	digests    map[int]liveTopicsDigest // digests is keyed by the index in `points`.
 	unreadable bool
@@ -75,10 +80,10 @@ type pointRange struct{ low, high int }
 func (s pointRange) middle() int { return (s.low + s.high) / 2 }
 
 func (s *topicSearch) run(ctx context.Context, now clock.Clock) (OtherTopics, error) {
-	stored, err := s.c.Archive.Topics(ctx)
-	s.known, s.unseen = s.c.ByID(), map[kafka.TopicID]bool{}
+	stored, err := s.archive.Topics(ctx)
+	s.unseen = map[kafka.TopicID]bool{}
 	for _, id := range stored {
-		if s.known[id] == nil {
+		if !s.isKnown(id) {
 			s.unseen[id] = true
 		}
 	}
@@ -128,7 +133,7 @@ func (s *topicSearch) isSettled(x pointRange) bool {
 func (s *topicSearch) read(ctx context.Context, indexes []int) error {
 	points := make([]*archive.Point, len(indexes))
 	err := parallel.Try(len(indexes), readsAtOnce, func(i int) (err error) {
-		if points[i], err = s.c.Archive.Point(ctx, s.points[indexes[i]]); IsDamage(err) {
+		if points[i], err = s.archive.Point(ctx, s.points[indexes[i]]); IsDamage(err) {
 			return nil
 		}
 		return err
@@ -154,7 +159,7 @@ func (s *topicSearch) note(index int, p *archive.Point) {
 		if !t.Deleted {
 			h.add(t.ID)
 		}
-		if s.known[kafka.TopicID(t.ID)] != nil || t.Excluded || t.Offsets() == 0 {
+		if s.isKnown(kafka.TopicID(t.ID)) || t.Excluded || t.Offsets() == 0 {
 			continue
 		}
 		delete(s.unseen, kafka.TopicID(t.ID))

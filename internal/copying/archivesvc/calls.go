@@ -54,8 +54,6 @@ func (s *Service) Handle(ctx context.Context, call archivecall.Call, submit mirr
 		err = s.o.Restorer.Throttle(ctx, call.Throttling, submit)
 	case archivecall.PreviewExpiry:
 		a.Expiring, err = s.previewExpiry(ctx, call.HistoryChange)
-	case archivecall.PreviewTrim:
-		a.SplitChunks, err = s.splitChunks(ctx, call.Trim)
 	default:
 		a, err = s.handleBrokerCall(ctx, call)
 	}

@@ -68,7 +68,6 @@
 //	compare.go            whether a claiming cluster has the same last records
 //	adopted.go            checking an earlier owner's points before they expire or are deleted
 //	renewal.go            whole uploads after `topic compact`, and how they yield to restore points
-//	trimmed.go            which trimmed offsets stay in the store
 //	erasure.go            what the store has left after an erasure, and until when
 //	history.go            previewing what a shorter history deletes
 //	calls.go              handling and sending archive calls

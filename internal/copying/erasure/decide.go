@@ -2,10 +2,7 @@ package erasure
 
 import (
 	"fmt"
-	"maps"
-	"math"
 	"slices"
-	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/shell"
@@ -13,118 +10,98 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// none stands for no broker or no partition.
-const none = -1
-
 // Survey is all that is known about the topics with one name.
 type Survey struct {
-	Name        string
-	CutOff, Now kafka.Timestamp
-	Topic       *meta.Topic   // Topic has the name now, and is nil if none has.
-	Deleted     []*meta.Topic // Deleted had the name, and can still be undeleted.
-	Brokers     []Broker
-	Store       Store
-	WipeDelay   time.Duration
-	Errors      []string
+	Call     Call
+	Topic    *meta.Topic   // Topic has the name now, and is nil if none has.
+	Deleted  []*meta.Topic // Deleted had the name, and can still be undeleted.
+	Findings []Findings
 	// IsFinalised is false below meta.LevelRelease080, where neither a cut-off nor a request for an upload is recorded.
 	IsFinalised bool
 }
 
-// leaders returns the leading replica of each partition, or nil where no leader has answered.
-func (s *Survey) leaders() []*Replica {
+// Present returns the log of each partition, and the partitions whose leader has not answered. Their offsets are 0.
+func (s *Survey) Present() (logs []Log, leaderless []int) {
 	if s.Topic == nil {
-		return nil
+		return nil, nil
 	}
-	leaders := make([]*Replica, len(s.Topic.Partitions))
-	for _, b := range s.Brokers {
-		for i, r := range b.Replicas {
-			if p, exists := s.Topic.Partition(r.Partition); exists && r.Leads && p.Leader == b.ID {
-				leaders[r.Partition] = &b.Replicas[i]
+	led := map[kafka.PartitionIndex]Log{}
+	for _, f := range s.Findings {
+		for _, l := range f.Led {
+			if p, exists := s.Topic.Partition(l.Partition); exists && p.Leader == f.Holder {
+				led[l.Partition] = l
 			}
 		}
 	}
-	return leaders
+	for i := range s.Topic.Partitions {
+		l, hasAnswered := led[kafka.PartitionIndex(i)]
+		logs = append(logs, l)
+		if !hasAnswered {
+			leaderless = append(leaderless, i)
+		}
+	}
+	return logs, leaderless
 }
 
-// Bounds returns the offsets of each partition at the cut-off, and the partitions without a leader. If no cut-off was
-// recorded at or after that time, the present offsets stand in, because they cover more.
-func (s *Survey) Bounds() (bounds []meta.LogBounds, leaderless []kafka.PartitionIndex) {
-	for i, leader := range s.leaders() {
-		var b meta.LogBounds
-		switch recorded := s.Topic.CutOffFrom(s.CutOff); {
-		case leader == nil:
-			leaderless = append(leaderless, kafka.PartitionIndex(i))
+// AtCutOff returns the log of each partition, limited to the offsets at the cut-off. If no cut-off was recorded at or after
+// that time, the present offsets stand in, because they cover more.
+func (s *Survey) AtCutOff() []Log {
+	logs, leaderless := s.Present()
+	for i := range logs {
+		l := &logs[i]
+		switch recorded := s.Topic.CutOffFrom(s.Call.CutOff); {
 		case recorded == nil:
-			b = leader.Bounds
-		case i < len(recorded.Partitions): // A forced recovery can lower the log end.
-			b = meta.LogBounds{Start: recorded.Partitions[i].Start, End: min(recorded.Partitions[i].End, leader.Bounds.End)}
+		case i >= len(recorded.Partitions) || slices.Contains(leaderless, i):
+			l.LogBounds = meta.LogBounds{}
+		default: // A forced recovery can lower the log end.
+			l.Start, l.End = recorded.Partitions[i].Start, min(recorded.Partitions[i].End, l.End)
 		}
-		bounds = append(bounds, b)
+		// The store must lack what the leader has removed. If that is not everything yet, the leader is listed itself.
+		l.SupersedeEnd, l.Reaped = min(l.SupersedeEnd, l.End), min(l.Reaped, l.End)
 	}
-	return bounds, leaderless
+	return logs
 }
 
-// Erased returns what the manifests must have reached. It leaves out the partitions from which nothing was deleted.
-func (s *Survey) Erased() map[kafka.PartitionIndex]Erased {
-	all := map[kafka.PartitionIndex]Erased{}
-	bounds, _ := s.Bounds()
-	for i, leader := range s.leaders() {
-		if leader == nil {
-			continue
-		}
-		// If the leader has not removed everything yet, it is listed itself.
-		e := Erased{Start: bounds[i].Start, Cleaned: min(bounds[i].End, leader.SupersedeEnd), Reaped: min(bounds[i].End, leader.Reaped)}
-		if e != (Erased{}) {
-			all[leader.Partition] = e
-		}
+// isLeft reports whether the copy can have deleted records, given the logs at the cut-off.
+func (c Copy) isLeft(logs []Log) bool {
+	if c.Partition == None {
+		return true
 	}
-	return all
-}
-
-// decision builds the places of one Report.
-type decision struct {
-	*Survey
-	placeList
-	bounds  []meta.LogBounds
-	leading []*Replica
-	// trimTo has the end of the segments and chunks that hold both trimmed and later records.
-	trimTo map[kafka.PartitionIndex]kafka.Offset
-	again  string // again is the remedy of repeating the erasure.
+	if int(c.Partition) >= len(logs) { // The partition is newer than the cut-off.
+		return false
+	}
+	switch l := logs[c.Partition]; c.Kind {
+	case TrimmedRecords:
+		return c.From < l.Start
+	case AbortedRecords: // A segment with lower offsets is listed as trimmed.
+		return l.Start <= c.From && c.From < l.End
+	default:
+		return c.From < max(l.Start, l.End)
+	}
 }
 
 // Decide lists the places that can still hold records that were deleted before the cut-off.
-func Decide(s *Survey) Report {
-	r := Report{Topic: s.Name, CutOff: s.CutOff, Exists: s.Topic != nil, Unknown: append([]string{}, s.Errors...), NotSeen: notSeen}
-	d := decision{Survey: s, placeList: placeList{[]Place{}, map[placeKey]int{}}, trimTo: map[kafka.PartitionIndex]kafka.Offset{},
-		again: fmt.Sprintf("Run `%s`.", shell.Holdfast("topic erase", s.Name).With("--cut-off", FormatCutOff(s.CutOff)))}
-	var leaderless []kafka.PartitionIndex
-	d.bounds, leaderless = s.Bounds()
-	d.leading = s.leaders()
+func (s *Survey) Decide() Report {
+	r := Report{Topic: s.Call.Topic, CutOff: s.Call.CutOff, Exists: s.Topic != nil, Places: s.places(), Unknown: []string{},
+		NotSeen: notSeen}
+	for _, t := range s.Deleted {
+		r.Places = append(r.Places, Place{Kind: DeletedTopic, Detail: "a deleted topic of this name can still be undeleted",
+			Until: t.Deleted.Until, Remedy: fmt.Sprintf("`%s` removes it now.", shell.Holdfast("topic purge", r.Topic))})
+	}
+	logs, leaderless := s.Present()
 	if len(leaderless) > 0 {
 		r.Unknown = append(r.Unknown, fmt.Sprintf("no leader has answered for %d of %d partitions, such as partition %d",
-			len(leaderless), len(d.bounds), leaderless[0]))
+			len(leaderless), len(logs), leaderless[0]))
 	}
-	for _, b := range s.Brokers {
-		for _, text := range b.Errors {
-			r.Unknown = append(r.Unknown, fmt.Sprintf("broker %d: %s", b.ID, text))
+	for _, f := range s.Findings {
+		for _, text := range f.Errors {
+			if f.Holder != None {
+				text = fmt.Sprintf("broker %d: %s", f.Holder, text)
+			}
+			r.Unknown = append(r.Unknown, text)
 		}
-		for _, replica := range b.Replicas {
-			r.IsCompacted = r.IsCompacted || replica.Compaction != nil
-			d.replica(b.ID, replica)
-		}
-		d.broker(b)
 	}
-	d.store()
-	for _, p := range slices.Sorted(maps.Keys(d.trimTo)) {
-		d.addUntilTrimmed(TrimmedRecords, "trimmed records share a segment or a stored chunk with later ones", p, d.trimTo[p])
-	}
-	for _, t := range s.Deleted {
-		d.add(Place{Kind: DeletedTopic, Detail: "a deleted topic of this name can still be undeleted", Until: t.Deleted.Until,
-			Remedy: fmt.Sprintf("`%s` removes it now.", shell.Holdfast("topic purge", s.Name))}, none, none)
-	}
-	r.Places = d.list
-	hasDeleted := func(l *Replica) bool { return l == nil || max(l.Bounds.Start, l.SupersedeEnd, l.Reaped) > 0 }
-	if r.Exists && !slices.ContainsFunc(d.leading, hasDeleted) && len(r.Places)+len(r.Unknown) == 0 {
+	if r.Exists && !slices.ContainsFunc(logs, Log.HasDeleted) && len(r.Places)+len(r.Unknown) == 0 {
 		r.Notes = append(r.Notes, "No record of this topic has been trimmed, expired or compacted away.")
 	}
 	if !s.IsFinalised && len(r.Places) > 0 {
@@ -134,137 +111,60 @@ func Decide(s *Survey) Report {
 	return r
 }
 
-// FormatCutOff returns a cut-off as the flag --cut-off takes it.
-func FormatCutOff(at kafka.Timestamp) string {
-	return time.UnixMilli(int64(at)).UTC().Format("2006-01-02T15:04:05.000Z")
-}
-
-func (d *decision) boundsOf(p kafka.PartitionIndex) meta.LogBounds {
-	if p < 0 || int(p) >= len(d.bounds) {
-		return meta.LogBounds{}
+// places merges the copies that are left. Those that a trim ends are merged only within a partition.
+func (s *Survey) places() []Place {
+	type key struct {
+		detail, remedy, suspended string
+		trimmed                   kafka.PartitionIndex
 	}
-	return d.bounds[p]
-}
-
-// removedBelow returns the offset below which a partition's files that were removed can have deleted records.
-func (d *decision) removedBelow(p kafka.PartitionIndex) kafka.Offset {
-	return max(d.boundsOf(p).Start, d.boundsOf(p).End)
-}
-
-func (d *decision) addUntilTrimmed(kind Kind, detail string, p kafka.PartitionIndex, to kafka.Offset) {
-	start := d.boundsOf(p).Start
-	if leader := d.leading[p]; leader != nil {
-		start = leader.Bounds.Start
+	list, index, logs := []Place{}, map[key]int{}, s.AtCutOff()
+	for _, f := range s.Findings {
+		for _, c := range f.Copies {
+			if !c.isLeft(logs) {
+				continue
+			}
+			k := key{c.Detail, c.Remedy, c.Suspended, None}
+			if c.endsWithTrim() {
+				k.trimmed = c.Partition
+			}
+			if _, isKnown := index[k]; !isKnown {
+				index[k], list = len(list), append(list, c.Place)
+			}
+			p := &list[index[k]]
+			p.Until, p.Offset = max(p.Until, c.Until), max(p.Offset, c.Offset)
+			p.Brokers, p.Partitions = inserted(p.Brokers, f.Holder), inserted(p.Partitions, c.Partition)
+		}
 	}
-	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", shell.Holdfast("topic trim", d.Name).With("-p", p, "-o", to),
+	present, _ := s.Present()
+	for i, p := range list {
+		if p.endsWithTrim() {
+			list[i].Offset, list[i].Remedy = s.trimRemedy(p, logs[p.Partitions[0]], present[p.Partitions[0]].Start)
+		}
+	}
+	return list
+}
+
+func (p Place) endsWithTrim() bool { return p.Kind == TrimmedRecords || p.Kind == AbortedRecords }
+
+// trimRemedy returns the trim that ends a place, whose Offset is the end of its first segment or chunk. `l` is the log at the
+// cut-off, and `start` the present log start.
+func (s *Survey) trimRemedy(p Place, l Log, start kafka.Offset) (to kafka.Offset, remedy string) {
+	to = p.Offset
+	if p.Kind == AbortedRecords && (start < l.End || to < l.End) { // Otherwise they are trimmed, but share a segment with later records.
+		to = l.End
+	}
+	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", shell.Holdfast("topic trim", s.Call.Topic).With("-p", l.Partition, "-o", to),
 		units.Plural(max(to-start, 0), "other record"))
-	if d.Topic.Mirror.IsCopying() {
+	if s.Topic.Mirror.IsCopying() {
 		now = "The topic is a mirror, so trim it at the source."
 	}
-	remedy := fmt.Sprintf("They stay until retention has deleted all offsets below %d. %s", to, now)
-	d.add(Place{Kind: kind, Detail: detail, Offset: to, Remedy: remedy}, none, p)
+	return to, fmt.Sprintf("They stay until retention has deleted all offsets below %d. %s", to, now)
 }
 
-func (d *decision) replica(broker kafka.BrokerID, r Replica) {
-	b := d.boundsOf(r.Partition)
-	hasTrimmed := r.First.From < r.First.To && r.First.From < b.Start
-	if hasTrimmed && r.First.To > b.Start {
-		d.trimTo[r.Partition] = max(d.trimTo[r.Partition], r.First.To)
+// inserted adds a broker or a partition to a sorted list, unless it is None or in the list.
+func inserted[N ~int32](sorted []N, n N) []N {
+	if i, has := slices.BinarySearch(sorted, n); n != None && !has {
+		return slices.Insert(sorted, i, n)
 	}
-	if hasTrimmed && r.First.To <= b.Start || r.Unlinked != kafka.NoOffset && r.Unlinked < d.removedBelow(r.Partition) {
-		d.add(Place{Kind: DeletedFiles, Detail: "segment files await their deletion (file.delete.delay.ms)",
-			Until: d.Now + kafka.Timestamp(r.FileDelayMillis)}, broker, r.Partition)
-	}
-	if r.Compaction != nil {
-		d.compacted(broker, r, b.End)
-	} else if b.Start <= r.Aborted && r.Aborted < b.End { // A segment with lower offsets is listed above.
-		to := b.End
-		if r.Bounds.Start >= to { // They are trimmed, but share a segment with later records.
-			to = max(to, r.First.To)
-		}
-		d.addUntilTrimmed(AbortedRecords, "transactions that were aborted, or are still open, have records in the log", r.Partition, to)
-	}
-}
-
-func (d *decision) compacted(broker kafka.BrokerID, r Replica, end kafka.Offset) {
-	c, suspended := r.Compaction, ""
-	if c.Stuck {
-		suspended = c.State
-	}
-	if c.Cleaned < end {
-		d.add(Place{Kind: Uncompacted, Detail: "compaction has not reached the cut-off", Remedy: d.again, Suspended: c.State},
-			broker, r.Partition)
-	}
-	for _, t := range c.Tombstones {
-		if t.From >= end {
-			break
-		}
-		if t.Expires <= d.Now { // The state names the replica that the tombstones wait for.
-			suspended = c.State
-		}
-		until := max(t.Expires, d.Now)
-		if until == math.MaxInt64 { // A pause makes delete.retention.ms unlimited.
-			until = 0
-		}
-		d.add(Place{Kind: TombstoneKeys, Detail: "tombstones keep their keys for delete.retention.ms", Until: until, Suspended: suspended},
-			broker, r.Partition)
-	}
-	if c.LastTombstone != kafka.NoOffset && c.LastTombstone < end {
-		d.add(Place{Kind: LastTombstone, Detail: "a tombstone keeps its key while it is the partition's last record",
-			Remedy: fmt.Sprintf("Write a record with another key to partition %d, for a mirror at its source. %s", r.Partition, d.again),
-			Offset: c.LastTombstone}, none, r.Partition)
-	}
-}
-
-// broker adds the places of a broker that are not part of a replica.
-func (d *decision) broker(b Broker) {
-	isUnwiped := b.OthersUnwiped
-	for p, from := range b.Unwiped {
-		isUnwiped = isUnwiped || from < d.removedBelow(p)
-	}
-	if isUnwiped {
-		d.add(Place{Kind: Journal, Detail: "the journal is not wiped yet", Until: d.Now + kafka.Timestamp(d.WipeDelay.Milliseconds()),
-			Suspended: b.WipeError}, b.ID, none)
-	}
-	for _, path := range b.Trash {
-		d.add(Place{Kind: DeletedFiles, Detail: path + " is being deleted", Remedy: "If it stays, restart the broker."}, b.ID, none)
-	}
-	for _, path := range b.SetAside {
-		d.add(Place{Kind: SetAside, Detail: path + " has records that no replica serves", Remedy: "It may have the only copy of " +
-			"other records. `holdfast doctor` says whether the broker will delete it; if not, delete it once you need none of them."},
-			b.ID, none)
-	}
-	for _, p := range b.Uploads {
-		// The leader's upload extends or replaces the current manifest, which is checked. Any other may store older records.
-		isChecked := slices.ContainsFunc(d.Store.Partitions, func(s StoredPartition) bool { return s.Partition == p && s.HasManifest })
-		if p == none || slices.ContainsFunc(d.Store.Partitions, func(s StoredPartition) bool { return s.Partition == p }) &&
-			!(isChecked && d.Topic.Partitions[p].Leader == b.ID) {
-			d.add(Place{Kind: Backup, Detail: "an upload that may have deleted records has not ended", Remedy: d.again}, b.ID, p)
-		}
-	}
-}
-
-func (d *decision) store() {
-	s := d.Store
-	for _, p := range s.Partitions {
-		if p.IsUncompacted {
-			d.add(Place{Kind: Backup, Detail: "new restore points still get values or tombstones that compaction has removed",
-				Remedy: d.again + " It asks for a new upload."}, none, p.Partition)
-		}
-		if p.IsUntrimmed {
-			d.add(Place{Kind: Backup, Detail: "the backup or tier has not followed the log start yet",
-				Remedy: "The next restore point does that; `holdfast archive point` makes one now."}, none, p.Partition)
-		}
-		if p.FirstChunkEnd > 0 {
-			d.trimTo[p.Partition] = max(d.trimTo[p.Partition], p.FirstChunkEnd)
-		}
-		if p.HasOlder {
-			d.add(Place{Kind: RestorePoints, Detail: "older restore points or failed uploads have objects in the store",
-				Until: s.OlderUntil, Suspended: s.Suspended}, none, p.Partition)
-		}
-	}
-	if s.Purged > 0 {
-		d.add(Place{Kind: RestorePoints, Detail: "the store has objects of a purged topic that had this name, or whose name is not known",
-			Until: s.PurgedUntil, Suspended: s.Suspended}, none, none)
-	}
+	return sorted
 }

@@ -1,18 +1,14 @@
 package erasure
 
-import (
-	"slices"
-
-	"holdfast/internal/protocol/kafka"
-)
+import "holdfast/internal/protocol/kafka"
 
 // Report is the answer to a client's Call.
 type Report struct {
 	Topic  string          `json:"topic"`
 	CutOff kafka.Timestamp `json:"cut_off_ms"`
-	// Exists and IsCompacted describe the topic that has the name now.
+	// Exists and IsCompacted describe the topic that has the name now. Only the step Begin sets IsCompacted.
 	Exists      bool `json:"exists"`
-	IsCompacted bool `json:"compacted"`
+	IsCompacted bool `json:"compacted,omitzero"`
 	// Places can still hold deleted records. Unknown says what could not be checked, and NotSeen what is never checked.
 	Places  []Place  `json:"places"`
 	Unknown []string `json:"unknown"`
@@ -57,36 +53,3 @@ const (
 var notSeen = []string{"other clusters and archives", "removed brokers", "derived, dead letter and restored topics",
 	"a value that consumers still get, as in another partition than its tombstone or in a topic that is not compacted",
 	"disk snapshots", "a bucket's old versions", "blocks that a file system has freed"}
-
-// placeKey identifies the places that differ only in their brokers, partitions and times.
-type placeKey struct {
-	kind                      Kind
-	detail, remedy, suspended string
-	offset                    kafka.Offset
-}
-
-// placeList merges places.
-type placeList struct {
-	list  []Place
-	index map[placeKey]int
-}
-
-// add adds a place. A negative broker or partition means that the place has none.
-func (l *placeList) add(p Place, broker kafka.BrokerID, partition kafka.PartitionIndex) {
-	key := placeKey{p.Kind, p.Detail, p.Remedy, p.Suspended, p.Offset}
-	i, isKnown := l.index[key]
-	if !isKnown {
-		i = len(l.list)
-		l.index[key], l.list = i, append(l.list, p)
-	}
-	merged := &l.list[i]
-	merged.Until = max(merged.Until, p.Until)
-	merged.Brokers, merged.Partitions = inserted(merged.Brokers, broker), inserted(merged.Partitions, partition)
-}
-
-func inserted[N ~int32](sorted []N, n N) []N {
-	if i, has := slices.BinarySearch(sorted, n); n >= 0 && !has {
-		return slices.Insert(sorted, i, n)
-	}
-	return sorted
-}

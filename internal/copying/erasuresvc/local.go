@@ -1,13 +1,14 @@
 package erasuresvc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/policy"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -18,45 +19,35 @@ import (
 // localCheck collects what this broker has of the topics with one name.
 type localCheck struct {
 	*Service
-	call   erasure.Call
-	image  *meta.Image
-	answer erasure.Broker
+	erasure.Findings
+	call  erasure.Call
+	image *meta.Image
 }
 
-// Local returns what this broker has of the topic. Records move from a replica to files that are set aside, and a removal
-// is followed by a wipe, so the places are examined in that order.
-func (s *Service) Local(ctx context.Context, call erasure.Call) erasure.Broker {
+// Local returns what this broker has of the topic, or for the step Begin only the offsets of the partitions that it leads.
+// Records move from a replica to files that are set aside, and a removal is followed by a wipe, so the places are examined
+// in that order.
+func (s *Service) Local(ctx context.Context, call erasure.Call) erasure.Findings {
 	if err := s.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
-		return erasure.Broker{ID: s.Self, Errors: []string{"its metadata is behind: " + err.Error()}}
+		return erasure.Findings{Errors: []string{"its metadata is behind: " + err.Error()}}
 	}
-	c := localCheck{Service: s, call: call, image: s.Quorum.Image(), answer: erasure.Broker{ID: s.Self}}
+	c := localCheck{Service: s, call: call, image: s.Quorum.Image()}
 	served := map[string]bool{}
 	for _, p := range s.Broker.Partitions() {
-		if !c.isTopic(p.ID().TopicID) {
+		if !c.isTopic(p.ID().TopicID) || call.Step == erasure.Begin && !p.Offsets().Leading {
 			continue
 		}
 		served[p.Log().Dir()] = true
-		if r, err := c.replica(p); err != nil {
-			c.answer.Errors = append(c.answer.Errors, fmt.Sprintf("partition %d: %v", p.ID().Partition, err))
-		} else {
-			c.answer.Replicas = append(c.answer.Replicas, r)
+		if err := c.replica(p); err != nil {
+			c.Errors = append(c.Errors, fmt.Sprintf("partition %d: %v", p.ID().Partition, err))
 		}
 	}
-	c.copies(served)
-	if c.journal() && call.Step == erasure.Finish {
-		if err := s.Dir.WipeJournal(ctx); err != nil {
-			c.answer.WipeError = err.Error()
-		}
-		c.journal()
+	if call.Step != erasure.Begin {
+		c.directories(served)
+		c.journal(ctx)
+		c.uploads()
 	}
-	for _, id := range s.Archiver.Uploads() {
-		if c.isTopic(id.TopicID) {
-			c.answer.Uploads = append(c.answer.Uploads, id.Partition)
-		} else if c.isPurged(id.TopicID) {
-			c.answer.Uploads = append(c.answer.Uploads, -1)
-		}
-	}
-	return c.answer
+	return c.Findings
 }
 
 func (c *localCheck) isTopic(id kafka.TopicID) bool {
@@ -66,56 +57,104 @@ func (c *localCheck) isTopic(id kafka.TopicID) bool {
 
 func (c *localCheck) isPurged(id kafka.TopicID) bool { return c.image.TopicByID(id) == nil }
 
-func (c *localCheck) replica(p *partition.Partition) (erasure.Replica, error) {
-	if c.call.Step == erasure.Finish {
-		if err := c.Broker.DropTrimmed(p); err != nil {
-			return erasure.Replica{}, err
-		}
+// addOf adds a copy of a partition if that belongs to the topic, or to any purged topic.
+func (c *localCheck) addOf(id kafka.TopicIDPartition, from kafka.Offset, place erasure.Place) {
+	if c.isTopic(id.TopicID) {
+		c.Add(id.Partition, from, place)
+	} else if c.isPurged(id.TopicID) {
+		c.Add(erasure.None, 0, place)
 	}
-	offsets, config := p.Offsets(), p.Config()
-	var v compaction.View
-	if err := p.Log().Layout(&v); err != nil {
-		return erasure.Replica{}, err
-	}
-	remains, err := p.Log().Remains()
-	r := erasure.Replica{Partition: p.ID().Partition, Leads: offsets.Leading, Unlinked: remains.Unlinked, Aborted: remains.Aborted,
-		Bounds: meta.LogBounds{Start: offsets.LogStart, End: offsets.LogEnd}, SupersedeEnd: v.Ledger.SupersedeEnd, Reaped: v.Ledger.Reaped,
-		FileDelayMillis: (config.FileDeleteDelay + 2*c.Broker.Settings().RetentionCheckInterval).Milliseconds()}
-	if i := slices.IndexFunc(v.Segments, func(s compaction.Segment) bool { return s.Size > 0 }); i >= 0 {
-		r.First = erasure.Span{From: v.Segments[i].Base, To: v.Segments[i].End}
-	}
-	report, isCompacted := c.Cleaner.Report(p)
-	if !isCompacted {
-		if r.Aborted == kafka.NoOffset && r.SupersedeEnd == 0 { // Other replicas may have aborted records that this one has evicted.
-			r.Bounds.End = max(r.Bounds.Start, offsets.LocalStart)
-		}
-		return r, err
-	}
-	if pause := policy.CompactionPause(c.Broker.Settings(), c.image.TopicByID(p.ID().TopicID)); pause != nil {
-		report.Stuck, report.State = true, pause.String()+". "+pause.Ending
-	}
-	r.Compaction = &erasure.Compaction{Cleaned: max(v.Ledger.Cleaned, v.Start), State: report.State, Stuck: report.Stuck,
-		LastTombstone: kafka.NoOffset}
-	last := offsets.HighWatermark - 1
-	for _, w := range v.Ledger.Waiting {
-		from := max(w.From, v.Start)
-		if from <= last && w.End == last+1 && p.Log().HasRecords(last, last+1) { // Otherwise it is a marker, which has no key.
-			r.Compaction.LastTombstone = last
-		}
-		if from < w.End && (from != last || w.End > last+1) {
-			expires := w.Since + min(kafka.Timestamp(config.DeleteRetentionMs), compaction.Never-w.Since)
-			r.Compaction.Tombstones = append(r.Compaction.Tombstones, erasure.Tombstones{From: from, Expires: expires})
-		}
-	}
-	return r, err
 }
 
-// copies notes the directories of the topic that are not in `served`. Those of a purged topic count unless they are
-// known to have had another name.
-func (c *localCheck) copies(served map[string]bool) {
+// after returns the cluster time that is `d` from now.
+func (c *localCheck) after(d time.Duration) kafka.Timestamp {
+	return c.Broker.Confirmer().Stamp() + kafka.Timestamp(d.Milliseconds())
+}
+
+func (c *localCheck) replica(p *partition.Partition) error {
+	if c.call.Step == erasure.Finish {
+		if err := c.Broker.DropTrimmed(p); err != nil {
+			return err
+		}
+	}
+	index, offsets, config := p.ID().Partition, p.Offsets(), p.Config()
+	var v compaction.View
+	if err := p.Log().Layout(&v); err != nil {
+		return err
+	}
+	aborted, err := p.Log().FirstAborted()
+	if err != nil {
+		return err
+	}
+	if offsets.Leading {
+		end := offsets.LogEnd
+		// Other replicas may have aborted records that this one has evicted.
+		if !config.Compact && aborted == kafka.NoOffset && v.Ledger.SupersedeEnd == 0 {
+			end = max(offsets.LogStart, offsets.LocalStart)
+		}
+		c.Led = append(c.Led, erasure.Log{Partition: index, LogBounds: meta.LogBounds{Start: offsets.LogStart, End: end},
+			SupersedeEnd: v.Ledger.SupersedeEnd, Reaped: v.Ledger.Reaped})
+	}
+	if c.call.Step == erasure.Begin {
+		return nil
+	}
+	deleted := erasure.Place{Kind: erasure.DeletedFiles, Detail: "segment files await their deletion (file.delete.delay.ms)",
+		Until: c.after(config.FileDeleteDelay + 2*c.Broker.Settings().RetentionCheckInterval)}
+	var firstEnd kafka.Offset
+	if i := slices.IndexFunc(v.Segments, func(s compaction.Segment) bool { return s.Size > 0 }); i >= 0 {
+		firstEnd = v.Segments[i].End
+		if firstEnd <= offsets.LogStart {
+			c.Add(index, v.Segments[i].Base, deleted)
+		} else {
+			c.AddTrimmed(index, v.Segments[i].Base, firstEnd)
+		}
+	}
+	if config.Compact {
+		c.compacted(p, &v, offsets.HighWatermark-1)
+	} else {
+		c.Add(index, aborted, erasure.Place{Kind: erasure.AbortedRecords, Offset: firstEnd,
+			Detail: "transactions that were aborted, or are still open, have records in the log"})
+	}
+	unlinked, err := p.Log().FirstUnlinked() // This comes last, because a segment that is removed meanwhile becomes such a file.
+	c.Add(index, unlinked, deleted)
+	return err
+}
+
+// compacted adds what compaction has not removed yet. `last` is the last committed offset, which it never removes.
+func (c *localCheck) compacted(p *partition.Partition, v *compaction.View, last kafka.Offset) {
+	index := p.ID().Partition
+	report, _ := c.Cleaner.Report(p)
+	state := cmp.Or(report.Pause, report.State)
+	c.Add(index, max(v.Ledger.Cleaned, v.Start), erasure.Place{Kind: erasure.Uncompacted,
+		Detail: "compaction has not reached the cut-off", Remedy: c.call.Again(), Suspended: state})
+	for _, w := range v.Ledger.Waiting { // These ranges have tombstones or transaction markers.
+		from := max(w.From, v.Start)
+		if from <= last && w.End == last+1 && p.Log().HasRecords(last, last+1) { // Otherwise it is a marker, which has no key.
+			c.Add(index, last, erasure.Place{Kind: erasure.LastTombstone, Offset: last,
+				Detail: "a tombstone keeps its key while it is the partition's last record",
+				Remedy: fmt.Sprintf("Write a record with another key to partition %d, for a mirror at its source. %s", index, c.call.Again())})
+		}
+		if from >= w.End || from == last && w.End == last+1 {
+			continue
+		}
+		place := erasure.Place{Kind: erasure.TombstoneKeys, Detail: "tombstones keep their keys for delete.retention.ms"}
+		expires, now := w.Since+min(kafka.Timestamp(p.Config().DeleteRetentionMs), compaction.Never-w.Since), c.after(0)
+		if expires < compaction.Never { // A pause makes delete.retention.ms unlimited.
+			place.Until = max(expires, now)
+		}
+		if report.Stuck || report.Pause != "" || expires <= now { // The state names the replica that expired tombstones wait for.
+			place.Suspended = state
+		}
+		c.Add(index, from, place)
+	}
+}
+
+// directories adds those of the topic that are not in `served`. Those of a purged topic count unless they are known to
+// have had another name.
+func (c *localCheck) directories(served map[string]bool) {
 	copies, err := c.Dir.Copies()
 	if err != nil {
-		c.answer.Errors = append(c.answer.Errors, err.Error())
+		c.Errors = append(c.Errors, err.Error())
 	}
 	slices.SortFunc(copies, func(x, y datadir.Copy) int { return strings.Compare(x.Path, y.Path) })
 	for _, x := range copies {
@@ -123,25 +162,49 @@ func (c *localCheck) copies(served map[string]bool) {
 		switch {
 		case served[x.Path] || !c.isTopic(x.ID) && (!c.isPurged(x.ID) || !hasName):
 		case x.InJournal:
-			text := x.Path + " has records of a replica that is not open; see `holdfast doctor`"
-			c.answer.Errors = slices.Compact(append(c.answer.Errors, text))
+			c.Errors = slices.Compact(append(c.Errors, x.Path+" has records of a replica that is not open; see `holdfast doctor`"))
 		case x.IsTrash:
-			c.answer.Trash = append(c.answer.Trash, x.Path)
+			c.Add(erasure.None, 0, erasure.Place{Kind: erasure.DeletedFiles, Detail: x.Path + " is being deleted",
+				Remedy: "If it stays, restart the broker."})
 		default:
-			c.answer.SetAside = append(c.answer.SetAside, x.Path)
+			c.Add(erasure.None, 0, erasure.Place{Kind: erasure.SetAside, Detail: x.Path + " has records that no replica serves",
+				Remedy: "It may have the only copy of other records. `holdfast doctor` says whether the broker will delete it; " +
+					"if not, delete it once you need none of them."})
 		}
 	}
 }
 
-// journal notes the removed records that the journal may still have, and reports whether there are any.
-func (c *localCheck) journal() bool {
-	unwiped, isUnknown := c.Dir.Unwiped()
-	c.answer.Unwiped, c.answer.OthersUnwiped = map[kafka.PartitionIndex]kafka.Offset{}, isUnknown
-	for id, from := range unwiped {
-		if c.isTopic(id.TopicID) {
-			c.answer.Unwiped[id.Partition] = from
+// journal adds the removed records that the journal may still have. The step Finish first wipes them.
+func (c *localCheck) journal(ctx context.Context) {
+	place := erasure.Place{Kind: erasure.Journal, Detail: "the journal is not wiped yet", Until: c.after(datadir.WipeDelayMax)}
+	add := func() {
+		unwiped, isUnknown := c.Dir.Unwiped()
+		if isUnknown {
+			c.Add(erasure.None, 0, place)
 		}
-		c.answer.OthersUnwiped = c.answer.OthersUnwiped || c.isPurged(id.TopicID)
+		for id, from := range unwiped {
+			c.addOf(id, from, place)
+		}
 	}
-	return len(c.answer.Unwiped) > 0 || c.answer.OthersUnwiped
+	before := len(c.Copies)
+	add()
+	if len(c.Copies) > before && c.call.Step == erasure.Finish {
+		if err := c.Dir.WipeJournal(ctx); err != nil {
+			place.Suspended = err.Error()
+		}
+		c.Copies = c.Copies[:before]
+		add()
+	}
+}
+
+// uploads adds the unfinished uploads. That of a leader extends or replaces the current manifest, which is checked with the
+// store. Any other may store older records.
+func (c *localCheck) uploads() {
+	for _, id := range c.Archiver.Uploads() {
+		p, exists := c.image.Partition(id)
+		if !exists || p.Leader != c.Self || c.image.Manifest(id) == nil || !c.image.Archive().IsOwned() {
+			c.addOf(id, 0, erasure.Place{Kind: erasure.Backup, Detail: "an upload that may have deleted records has not ended",
+				Remedy: c.call.Again()})
+		}
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/copying/archivesvc"
 	"holdfast/internal/copying/erasure"
@@ -38,71 +39,90 @@ type Service struct {
 
 // Handle serves a client's call. The caller must have authorized it.
 func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report, error) {
+	if call.Step == erasure.PreviewTrim {
+		notes, err := s.Archiver.PreviewTrim(ctx, call)
+		return erasure.Report{Notes: notes}, err
+	}
 	short, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 	if err := s.Broker.Confirmer().AwaitCommitted(short); err != nil {
 		return erasure.Report{}, fmt.Errorf("no controller has confirmed this broker's metadata: %w", err)
 	}
 	image, now := s.Quorum.Image(), s.Broker.Confirmer().Stamp()
-	survey := &erasure.Survey{Name: call.Topic, CutOff: call.CutOff, Now: now, Topic: image.Served().TopicByName(call.Topic),
-		Deleted: slices.Collect(image.DeletedAs(call.Topic)), WipeDelay: datadir.WipeDelayMax,
+	t := image.Served().TopicByName(call.Topic)
+	if t != nil && len(t.CutOffs) > 0 { // An earlier cut-off must not stand in, whatever the clocks say.
+		now = max(now, t.CutOffs[len(t.CutOffs)-1].At+1)
+	}
+	if call.CutOff == 0 || call.CutOff > now {
+		call.CutOff = now
+	}
+	call.Metadata = image.Offset()
+	survey := &erasure.Survey{Call: call, Topic: t, Deleted: slices.Collect(image.DeletedAs(call.Topic)),
 		IsFinalised: image.FeatureLevel() >= meta.LevelRelease080}
-	present := now
-	if t := survey.Topic; t != nil && len(t.CutOffs) > 0 { // An earlier cut-off must not stand in, whatever the clocks say.
-		present = max(now, t.CutOffs[len(t.CutOffs)-1].At+1)
-	}
-	if call.CutOff == 0 || call.CutOff > present {
-		survey.CutOff = present
-	}
-	survey.Brokers = s.askAll(ctx, image, call)
+	members := slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool { return !b.Role.HoldsPartitions() })
 	if call.Step == erasure.Begin {
-		r := erasure.Decide(survey)
-		r.Places = nil
-		if survey.Topic == nil || survey.Topic.CutOffFrom(survey.CutOff) != nil {
-			return r, nil
-		}
-		survey.CutOff = present // The present offsets also cover an earlier cut-off that has none.
-		return r, s.record(ctx, survey)
+		return s.begin(ctx, survey, members, now)
 	}
+	survey.Findings = s.ask(ctx, members, call)
 	short, cancel = context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	var err error
-	if survey.Store, err = s.Archiver.Remains(short, survey); err != nil {
-		survey.Store, survey.Errors = erasure.Store{}, []string{"the store was not checked: " + err.Error()}
+	copies, err := s.Archiver.Remains(short, survey)
+	store := erasure.Findings{Holder: erasure.None, Copies: copies}
+	if err != nil {
+		store.Copies, store.Errors = nil, []string{"the store was not checked: " + err.Error()}
 	}
-	return erasure.Decide(survey), nil
+	survey.Findings = append(survey.Findings, store)
+	return survey.Decide(), nil
 }
 
-// record stores the survey's cut-off. Where that is not possible, later checks use the offsets of their own time.
-func (s *Service) record(ctx context.Context, survey *erasure.Survey) error {
-	bounds, leaderless := survey.Bounds()
-	if len(leaderless) > 0 || !survey.IsFinalised {
-		return nil
+// begin records the leaders' offsets for a cut-off that has none, under the time `now`, which also covers earlier cut-offs.
+// Where that is not possible, later checks use the offsets of their own time.
+func (s *Service) begin(ctx context.Context, survey *erasure.Survey, members []*meta.Broker, now kafka.Timestamp) (erasure.Report, error) {
+	t, r := survey.Topic, erasure.Report{Topic: survey.Call.Topic, CutOff: survey.Call.CutOff}
+	if t == nil {
+		return r, nil
 	}
-	_, err := s.Quorum.Submit(ctx, controller.NoteCutOff{CutOff: meta.CutOff{ID: survey.Topic.ID, At: survey.CutOff, Partitions: bounds}})
-	return err
+	settings, _ := policy.InForce(s.Broker.Settings(), t)
+	r.Exists, r.IsCompacted = true, settings.Compact
+	if !survey.IsFinalised || t.CutOffFrom(r.CutOff) != nil {
+		return r, nil
+	}
+	leaders := slices.DeleteFunc(members, func(b *meta.Broker) bool {
+		return !slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.Leader == b.ID })
+	})
+	survey.Findings = s.ask(ctx, leaders, survey.Call)
+	logs, leaderless := survey.Present()
+	if len(leaderless) > 0 {
+		return r, nil
+	}
+	cutOff := meta.CutOff{ID: t.ID, At: now}
+	for _, l := range logs {
+		cutOff.Partitions = append(cutOff.Partitions, l.LogBounds)
+	}
+	_, err := s.Quorum.Submit(ctx, controller.NoteCutOff{CutOff: cutOff})
+	return r, err
 }
 
-func (s *Service) askAll(ctx context.Context, image *meta.Image, call erasure.Call) []erasure.Broker {
+// ask returns the findings of each of the brokers.
+func (s *Service) ask(ctx context.Context, brokers []*meta.Broker, call erasure.Call) []erasure.Findings {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	call.Metadata = image.Offset()
-	members := slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool { return !b.Role.HoldsPartitions() })
-	answers := make([]erasure.Broker, len(members))
-	parallel.Each(len(members), len(members), func(i int) {
-		id := members[i].ID
-		switch {
-		case members[i].Fenced:
-			answers[i] = erasure.Broker{ID: id, Errors: []string{"it is fenced, so its disk was not checked; start it, or decommission it"}}
-		case id == s.Self:
+	answers := make([]erasure.Findings, len(brokers))
+	parallel.Each(len(brokers), len(brokers), func(i int) {
+		var err error
+		switch b := brokers[i]; {
+		case b.Fenced:
+			answers[i].Errors = []string{"it is fenced, so its disk was not checked; start it, or decommission it"}
+		case b.ID == s.Self:
 			answers[i] = s.Local(ctx, call)
 		default:
-			var err error
-			question := peer.CallRequest{To: id, Purpose: peer.ReadBack, Tag: wire.ErasureTag, Call: call}
-			if answers[i], err = peer.Ask[erasure.Broker](ctx, s.Send, question); err != nil {
-				answers[i] = erasure.Broker{ID: id, Errors: []string{"it is unreachable or runs an older version: " + err.Error()}}
-			}
+			question := peer.CallRequest{To: b.ID, Purpose: peer.ReadBack, Tag: wire.ErasureTag, Call: call}
+			answers[i], err = peer.Ask[erasure.Findings](ctx, s.Send, question)
 		}
+		if err != nil {
+			answers[i] = erasure.Findings{Errors: []string{"it is unreachable or runs an older version: " + err.Error()}}
+		}
+		answers[i].Holder = brokers[i].ID
 	})
 	return answers
 }

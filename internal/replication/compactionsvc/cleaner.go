@@ -38,7 +38,9 @@ type Options struct {
 	// Confirmer returns the source of the cluster time and of the controller's confirmation, which a round needs
 	// before it removes records.
 	Confirmer func() Confirmer
-	Faults    Faults
+	// Pause is policy.CompactionPause for a replica's topic. It may be nil.
+	Pause  func(*partition.Partition) (state, ending string)
+	Faults Faults
 }
 
 // Confirmer provides the cluster time and asks the controller to confirm that this broker's settings are current.

@@ -2,6 +2,7 @@ package compactionsvc
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,13 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	if stopped := c.stopped(); stopped != nil {
 		held = stopped
 	}
+	var paused, ending string
+	if c.o.Pause != nil && p.Config().MinCompactionLagMs == math.MaxInt64 { // The cleaner sees a pause only as this lag.
+		paused, ending = c.o.Pause(p)
+	}
+	if paused != "" {
+		s.Pause = paused + ". " + ending
+	}
 	switch _, unknown := c.o.Confirmer().Now(); {
 	case held != nil:
 		s.Stuck, s.State = true, held.Error()
@@ -42,6 +50,8 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	case e.failure != nil:
 		s.Stuck, s.State = !e.retry.IsZero(), fmt.Sprintf("the last round failed, and is tried again: %v", e.failure)
 		s.Busy = !s.Stuck
+	case paused != "":
+		s.State = paused
 	case x.plan.Run != "":
 		s.Busy, s.State = true, "a round is due: "+x.plan.Run
 	case x.plan.Dirty < x.RequestedEnd && x.plan.Held != compaction.HeldByLag:

@@ -27,14 +27,14 @@ type Archiver interface {
 	GoOn(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (text string, isKept bool, err error)
 }
 
-// callArchive handles a backup or restore call. Every call except the previews of an expiry and a trim requires
+// callArchive handles a backup or restore call. Every call except the preview of expiring restore points requires
 // an administrator in every security.mode, because a restore can read any topic and can create users and ACLs.
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	var call archivecall.Call
-	switch key, part, topic := archivePermission(q.Backup); {
-	case !a.may(r.Conn, key, part, topic):
-		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, key, part, topic))
+	switch key, part := archivePermission(q.Backup); {
+	case !a.may(r.Conn, key, part, ""):
+		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, key, part, ""))
 	case len(q.Backup) > callBytesMax || json.Unmarshal(q.Backup, &call) != nil:
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
 	case call.Kind.Permission() == archivecall.Brokers && !isBroker(r.Conn):
@@ -50,19 +50,15 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	})
 }
 
-// archivePermission returns the key and field of the row in the permission table that the call requires, and the topic if
-// the row is about one. It parses only small calls, because the sender has not been authorized yet.
-func archivePermission(text []byte) (_ kafka.APIKey, part, topic string) {
-	const smallMax = 4096 // A call with archivecall.TrimStartsMax partitions fits.
+// archivePermission returns the key and field of the row in the permission table that the call requires. It parses
+// only small calls, because the sender has not been authorized yet.
+func archivePermission(text []byte) (_ kafka.APIKey, part string) {
+	const smallMax = 256
 	var call archivecall.Call
-	switch {
-	case len(text) > smallMax || json.Unmarshal(text, &call) != nil:
-	case call.Kind.Permission() == archivecall.Configurers:
-		return wire.KeyIncrementalAlterConfigs, "", ""
-	case call.Kind.Permission() == archivecall.Trimmers:
-		return wire.KeyDeleteRecords, "Topics", call.Trim.Topic
+	if len(text) <= smallMax && json.Unmarshal(text, &call) == nil && call.Kind.Permission() == archivecall.Configurers {
+		return wire.KeyIncrementalAlterConfigs, ""
 	}
-	return wire.KeyDescribeCluster, "Archive", ""
+	return wire.KeyDescribeCluster, "Archive"
 }
 
 // archiveBeforeTrims lets a restore point that is in progress back up the records that a DeleteRecords request is

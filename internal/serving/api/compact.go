@@ -8,10 +8,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math"
 	"time"
 
-	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
@@ -87,10 +85,9 @@ func (c *compactRequest) answer(ctx context.Context, topic string, in wire.Delet
 
 // compact requests compaction of the offsets below `below`, and returns the replica's compaction status. If `below`
 // is not positive, it only returns the status. The replica counts as busy until its request for a new backup upload is
-// durable, and as stuck during a pause.
+// durable. During a pause, nothing is requested.
 func (c *compactRequest) compact(p *partition.Partition, below kafka.Offset) compaction.Report {
-	if report, _ := c.a.compactionReport(p); report.Pause != nil {
-		report.Busy, report.Stuck, report.State = false, true, report.Pause.String()+". "+report.Pause.Ending
+	if report, _ := c.a.o.Cleaner.Report(p); report.Pause != "" {
 		return report
 	}
 	if below > 0 {
@@ -112,22 +109,6 @@ func (c *compactRequest) compact(p *partition.Partition, below kafka.Offset) com
 	return report
 }
 
-// compactionReport returns the cleaner's report, completed by the pause of the topic if it has one. The cleaner sees a
-// pause only as an unlimited min.compaction.lag.ms.
-func (a *API) compactionReport(p *partition.Partition) (report compaction.Report, isCompacted bool) {
-	report, isCompacted = a.o.Cleaner.Report(p)
-	if !isCompacted || p.Config().MinCompactionLagMs < math.MaxInt64 {
-		return report, isCompacted
-	}
-	if t := a.o.Quorum.Image().TopicByID(p.ID().TopicID); t != nil {
-		report.Pause = policy.CompactionPause(a.o.Broker.Settings(), t)
-	}
-	if report.Pause != nil && !report.Stuck {
-		report.State = report.Pause.String()
-	}
-	return report, isCompacted
-}
-
 func (c *compactRequest) estimate(ctx context.Context, p *partition.Partition) compaction.Report {
 	now := c.a.o.Clock.Now()
 	until := now.Add(c.until.Sub(now) / time.Duration(c.left))
@@ -147,7 +128,7 @@ func reportText(r compaction.Report) string {
 // compactionOf returns a replica's compaction report as JSON, or "" if the replica is not compacted.
 func (a *API) compactionOf(p *partition.Partition) string {
 	if a.o.Cleaner != nil {
-		if report, compacted := a.compactionReport(p); compacted {
+		if report, compacted := a.o.Cleaner.Report(p); compacted {
 			return reportText(report)
 		}
 	}

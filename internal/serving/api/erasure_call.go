@@ -1,7 +1,7 @@
 package api
 
-// The calls of `holdfast topic erase` are sent as DescribeCluster requests with the tagged field Erasure. A client's call
-// applies to the whole cluster, and another broker's only to this broker.
+// The calls of `holdfast topic erase` and `topic trim` are sent as DescribeCluster requests with the tagged field Erasure.
+// A client's call applies to the whole cluster, and another broker's only to this broker.
 
 import (
 	"context"
@@ -19,14 +19,14 @@ import (
 // Eraser serves calls about erasures. *erasuresvc.Service implements it.
 type Eraser interface {
 	Handle(ctx context.Context, call erasure.Call) (erasure.Report, error)
-	Local(ctx context.Context, call erasure.Call) erasure.Broker
+	Local(ctx context.Context, call erasure.Call) erasure.Findings
 }
 
 func (a *API) callErasure(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
-	const bytesMax = 1 << 10
+	const bytesMax = 256 << 10 // The log starts of 10,000 partitions fit.
 	var call erasure.Call
 	if len(q.Erasure) > bytesMax || json.Unmarshal(q.Erasure, &call) != nil || call.CutOff < 0 ||
-		!slices.Contains([]erasure.Step{erasure.Begin, erasure.Finish, erasure.Check}, call.Step) {
+		!slices.Contains([]erasure.Step{erasure.Begin, erasure.Finish, erasure.Check, erasure.PreviewTrim}, call.Step) {
 		return respond(r, noReport(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes, with a step", bytesMax))), nil
 	}
 	conn := r.Conn

@@ -1,10 +1,6 @@
 package compaction
 
-import (
-	"time"
-
-	"holdfast/internal/protocol/kafka"
-)
+import "holdfast/internal/protocol/kafka"
 
 // Report describes how far a replica is compacted and what compaction is waiting for. Brokers send it as JSON.
 type Report struct {
@@ -27,24 +23,8 @@ type Report struct {
 	Stuck bool `json:"stuck"`
 	// State is a text for users that says what the replica's compaction is doing or waiting for.
 	State string `json:"state"`
-	// Pause is set while the topic's compaction is paused. A broker of the previous release never sets it.
-	Pause *Pause `json:"pause,omitempty"`
+	// Pause is set while the topic's compaction is paused. It tells users why, until when, and what the pause's end deletes.
+	Pause string `json:"pause,omitempty"`
 	// Estimate is set instead of the other fields if the request asked for an estimate.
 	Estimate *Estimate `json:"estimate,omitempty"`
-}
-
-// Pause describes why a topic is not compacted for now.
-type Pause struct {
-	Cause string          `json:"cause"`
-	Until kafka.Timestamp `json:"until_ms,omitzero"` // Until is 0 if the pause lasts as long as its cause.
-	// Ending tells users what the end of the pause deletes, and how to end it if Cause does not say that.
-	Ending string `json:"ending"`
-}
-
-// String returns the pause's cause and its end time, if it has one.
-func (p *Pause) String() string {
-	if p.Until == 0 {
-		return "compaction is paused: " + p.Cause
-	}
-	return "compaction is paused until " + time.UnixMilli(int64(p.Until)).UTC().Format(time.RFC3339) + ": " + p.Cause
 }

@@ -287,6 +287,25 @@ func TestErasure_RecordsOffsetsForATimeThatTheUserChose(t *testing.T) {
 	})
 }
 
+// The first call needs only the leaders' offsets, so it must neither wait for the disks nor fail with them.
+func TestErasure_BeginsWithoutListingDirectories(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 1)
+		v.Topic("orders", 1)
+		putKeyed(v, "orders", "ann", private)
+		v.MustTrim("orders", 1)
+		heal := v.Brokers[0].Env.Disk.Inject(vfs.Fault{Op: vfs.OpList, Path: "orders-0"})
+		cutOff := callErasure(v, "orders", 0, erasure.Begin).CutOff
+		if r := callErasure(v, "orders", cutOff, erasure.Check); len(r.Unknown) == 0 {
+			t.Errorf("report of a directory that cannot be listed = %+v, want something unknown", r)
+		}
+		heal()
+		if got := v.Metadata().TopicByName("orders").CutOffFrom(cutOff); got == nil || got.Partitions[0].Start != 1 {
+			t.Errorf("recorded cut-off = %+v, want the log start 1", got)
+		}
+	})
+}
+
 func abortPrivate(v fixture.ArchiveCluster, topic string) {
 	p := v.Producer("shop", kgo.ProducerBatchCompression(kgo.NoCompression()))
 	p.Open(private, topic)
@@ -351,7 +370,7 @@ func TestErasure_NeedsThePermissionToDeleteAndIsAudited(t *testing.T) {
 			f.Must(created[0].Err)
 		}
 		f.SetSecurityMode(root, "enforce")
-		for _, step := range []erasure.Step{erasure.Begin, erasure.Finish, erasure.Check} {
+		for _, step := range []erasure.Step{erasure.Begin, erasure.Finish, erasure.Check, erasure.PreviewTrim} {
 			if _, err := ops.CallErasure(t.Context(), ann, erasure.Call{Topic: "orders", Step: step}); err != nil {
 				t.Errorf("%s with the permission to delete: %v, want no error", step, err)
 			}
