@@ -2,9 +2,7 @@ package ops
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 
@@ -52,18 +50,11 @@ func (a *Conn) whoAnswers(ctx context.Context, address string) (id int32, hasAns
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
 	header := wire.RequestHeader{Key: wire.KeyBrokerHello, ClientID: new("holdfast")}
 	hello := wire.BrokerHelloRequest{BrokerID: noBrokersID, Nonce: make([]byte, len(auth.Nonce{})), Probe: true, TLS: true}
-	request := hello.Append(header.Append(make([]byte, 4)), 0)
-	binary.BigEndian.PutUint32(request, uint32(len(request)-4))
-	var size uint32
-	if _, err := conn.Write(request); err != nil || binary.Read(conn, binary.BigEndian, &size) != nil || size > responseBytesMax {
-		return 0, false
-	}
-	frame := make([]byte, size)
-	if _, err := io.ReadFull(conn, frame); err != nil {
+	if _, err := conn.Write(wire.AppendRequestFrame(nil, header, &hello)); err != nil {
 		return 0, false
 	}
 	response := wire.NewBrokerHelloResponse()
-	_, body, err := wire.ParseResponseHeader(frame, wire.KeyBrokerHello, 0)
+	body, err := wire.ReadResponseBody(conn, wire.KeyBrokerHello, 0, responseBytesMax)
 	if err != nil || response.Decode(body, 0) != nil {
 		return 0, false
 	}

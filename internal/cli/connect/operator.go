@@ -2,7 +2,6 @@ package connect
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +24,8 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/auth"
 )
 
@@ -291,20 +292,12 @@ func Exchange[P kmsg.Response](conn net.Conn, q kmsg.Request) (p P, err error) {
 	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("holdfast")).AppendRequest(nil, q, 0)); err != nil {
 		return p, err
 	}
-	size := make([]byte, 4)
-	if _, err := io.ReadFull(conn, size); err != nil {
-		return p, err
-	}
-	n := binary.BigEndian.Uint32(size)
-	if n < 4 || n > most {
-		return p, fmt.Errorf("an answer of %d bytes", n)
-	}
-	b := make([]byte, n)
-	if _, err := io.ReadFull(conn, b); err != nil {
+	body, err := wire.ReadResponseBody(conn, kafka.APIKey(q.Key()), q.GetVersion(), most)
+	if err != nil {
 		return p, err
 	}
 	p = q.ResponseKind().(P)
-	return p, p.ReadFrom(b[4:]) // Skip the correlation id.
+	return p, p.ReadFrom(body)
 }
 
 // UserSecret returns the path of the broker secret that this user's local brokers share, next to the profiles file.

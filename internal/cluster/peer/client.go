@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -109,10 +108,8 @@ const callMax = 10 * time.Second
 func (l *link) exchange(q *Call, ctx context.Context) *exchange {
 	clientID := l.p.clientID()
 	header := wire.RequestHeader{Key: q.Key, Version: q.Version, ClientID: &clientID}
-	frame := header.Append(make([]byte, 4, 256))
-	frame = q.Request.Append(frame, q.Version)
+	frame := wire.AppendRequestFrame(make([]byte, 0, 256), header, q.Request)
 	invariant.Check(len(frame)-4 <= frameMax, "request of %d bytes to a broker", len(frame))
-	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	e := &exchange{name: wire.Name(q.Key), sent: frame, buffer: q.Buffer, deadline: l.p.o.Env.Clock.Now().Add(callMax), done: make(chan struct{})}
 	if ctx != nil {
 		if at, ok := ctx.Deadline(); ok {

@@ -204,11 +204,7 @@ func (c *connection) askAt(key kafka.APIKey, version int16, request, response wi
 	if _, err := c.stream.Write(e.sent); err != nil {
 		return err
 	}
-	frame, err := c.readFrame(proofFrameMax)
-	if err != nil {
-		return err
-	}
-	_, body, err := wire.ParseResponseHeader(frame, key, version)
+	body, err := wire.ReadResponseBody(c.in, key, version, proofFrameMax)
 	if err != nil {
 		return err
 	}
@@ -412,21 +408,6 @@ func room(e *exchange, size int) []byte {
 	}
 	e.buffer = e.buffer[:size]
 	return e.buffer
-}
-
-// readFrame reads one frame of the handshake.
-func (c *connection) readFrame(most int) ([]byte, error) {
-	var head [4]byte
-	if _, err := io.ReadFull(c.in, head[:]); err != nil {
-		return nil, err
-	}
-	size := int(int32(binary.BigEndian.Uint32(head[:])))
-	if size < 4 || size > most {
-		return nil, fmt.Errorf("an answer of %d bytes, at most %d", size, most)
-	}
-	frame := make([]byte, size)
-	_, err := io.ReadFull(c.in, frame)
-	return frame, err
 }
 
 // isEnd reports whether err is the end of a connection rather than the failure to

@@ -1,6 +1,10 @@
 package wire
 
 import (
+	"encoding/binary"
+	"fmt"
+	"io"
+
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
@@ -112,4 +116,29 @@ func ParseResponseHeader(frame []byte, key kafka.APIKey, version int16) (int32, 
 		return 0, nil, &DecodeError{Key: key, Version: version, Position: r.Position(), Cause: err}
 	}
 	return id, r.Rest(), nil
+}
+
+// AppendRequestFrame appends a request as a client sends it: the length, the header and the body.
+func AppendRequestFrame(dst []byte, h RequestHeader, request Message) []byte {
+	at := len(dst)
+	dst = request.Append(h.Append(bin.AppendInt32(dst, 0)), h.Version)
+	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	return dst
+}
+
+// ReadResponseBody reads one response of at most `most` bytes, and returns what follows its header.
+func ReadResponseBody(r io.Reader, key kafka.APIKey, version int16, most int) ([]byte, error) {
+	var size int32
+	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
+		return nil, err
+	}
+	if size < 4 || int(size) > most {
+		return nil, fmt.Errorf("an answer of %d bytes, at most %d", size, most)
+	}
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(r, frame); err != nil {
+		return nil, err
+	}
+	_, body, err := ParseResponseHeader(frame, key, version)
+	return body, err
 }
