@@ -1,6 +1,7 @@
 package archivestore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -98,24 +99,26 @@ func (a Archive) read(ctx context.Context, name string, from, most int, validate
 	return err
 }
 
-// checkSteady returns nil if the store returns the marker intact every time, or else lists the restore points every time.
+// checkSteady returns nil if the store works before and after markerReads reads of the marker, which all have the same result.
 func (a Archive) checkSteady(ctx context.Context) error {
-	var hadMarker bool
-	for i := range markerReads {
-		_, err := a.readMarker(ctx)
-		hasMarker := err == nil
-		if !hasMarker {
-			_, err = a.Marker(ctx) // With the cause NoMarker, the store has listed the archive's restore points.
+	works := func() error {
+		_, err := a.Marker(ctx)
+		if objects.CauseOf(err) == objects.NoMarker { // The store has listed the archive's restore points.
+			return nil
 		}
-		switch {
-		case err != nil && objects.CauseOf(err) != objects.NoMarker:
-			return err
-		case hasMarker != (err == nil), i > 0 && hasMarker != hadMarker:
-			return objects.Errorf(objects.Failed, "the store returns %s intact only at times; check its gateways", a.path(objects.Marker))
-		}
-		hadMarker = hasMarker
+		return err
 	}
-	return nil
+	if err := works(); err != nil {
+		return err
+	}
+	first, firstErr := a.Store.Get(ctx, a.path(objects.Marker), 0, markerBytesMax)
+	for range markerReads - 1 {
+		content, err := a.Store.Get(ctx, a.path(objects.Marker), 0, markerBytesMax)
+		if !bytes.Equal(content, first) || (err == nil) != (firstErr == nil) {
+			return objects.Errorf(objects.Failed, "the store returns %s only at times; check its gateways", a.path(objects.Marker))
+		}
+	}
+	return works()
 }
 
 // names returns the names of the objects in a directory of the archive, without subdirectories.

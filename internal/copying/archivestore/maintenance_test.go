@@ -17,7 +17,7 @@ import (
 // gateway is a store that answers its calls number `from` to below `to` with a web page and the status 200.
 type gateway struct {
 	objects.Store
-	from, to, calls int
+	from, to, calls, listings int
 	// If random is set, only the given share of those calls gets the page.
 	random *rand.Rand
 	share  float64
@@ -36,6 +36,7 @@ func (g *gateway) Get(ctx context.Context, name string, from int64, most int) ([
 }
 
 func (g *gateway) List(ctx context.Context, dir string) ([]objects.Entry, error) {
+	g.listings++
 	if g.sendsPage() {
 		return nil, objects.Errorf(objects.Failed, "it is not a listing")
 	}
@@ -104,7 +105,25 @@ func TestObjectIsCorruptBesideACorruptMarker(t *testing.T) {
 	s := newSample(t)
 	s.mem[archiveID+"/"+objects.Marker] = []byte("x")
 	s.mem[s.path(archive.Name(sampleVersion, 4, archive.KindChunk))][70]++
+	store := &gateway{Store: s.mem}
+	s.Store = store
 	if _, err := s.read(1); objects.CauseOf(err) != objects.Corrupt {
 		t.Errorf("got the error %v, want the cause corrupt", err)
+	}
+	if store.listings > 4 {
+		t.Errorf("the store was listed %d times, want at most 4", store.listings)
+	}
+}
+
+func TestIntermittentMaintenancePageIsNoDamageBesideACorruptMarker(t *testing.T) {
+	s := newSample(t)
+	s.mem[archiveID+"/"+objects.Marker] = []byte("x")
+	for _, share := range []float64{0.1, 0.3, 0.5, 0.7, 0.9} {
+		s.Store = &gateway{Store: s.mem, to: math.MaxInt, random: rand.New(rand.NewPCG(1, 2)), share: share}
+		for i := range 1000 {
+			if _, err := s.read(1); archivestore.IsDamage(err) {
+				t.Fatalf("read %d with a page for %v of the calls: got %v, want no damage", i, share, err)
+			}
+		}
 	}
 }
