@@ -3,6 +3,8 @@ package cli_test
 import (
 	"strings"
 	"testing"
+
+	"holdfast/tests/harness/brokertest"
 )
 
 func TestTopicCompact_FailsDuringAPause(t *testing.T) {
@@ -33,4 +35,15 @@ func TestTopicTrimAndPurge_SayWhatStays(t *testing.T) {
 	}
 	a.run("topic delete orders --yes").want(t, 0)
 	a.run("topic purge orders --dry-run").want(t, 0, "holdfast.kept", "topic erase --check", "until its restore points expire")
+}
+
+func TestTopicTrim_SaysThatAMirrorIsTrimmedAtItsSource(t *testing.T) {
+	t.Parallel()
+	old := startCluster(t, brokertest.LoopbackOptions{})
+	old.run("topic create orders -p 1").want(t, 0)
+	old.produce("orders", numbered(0, 10)).want(t, 0)
+	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}})
+	p.mirror("create old --topics orders -y").want(t, 0)
+	p.Await("the records are copied", func() bool { return strings.Contains(p.run("topic trim orders -o end --dry-run").out, "10 records") })
+	p.run("topic trim orders -o 4 -y").want(t, 1, "is a mirror, which follows the log start of its source").without(t, "retention.groups")
 }

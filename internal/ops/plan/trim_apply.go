@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/wire"
 )
@@ -38,6 +40,8 @@ func (t Trim) Apply(ctx context.Context) (results []TrimResult, _ error) {
 	if err != nil {
 		return nil, err
 	}
+	isRefused := func(s TrimStep) bool { return errors.Is(answers[t.Topic][s.Partition].Err, kerr.PolicyViolation) }
+	isMirror := slices.ContainsFunc(t.Steps, isRefused) && t.isMirror(ctx)
 	for _, s := range t.Steps {
 		r, isAnswered := answers.Lookup(t.Topic, s.Partition)
 		if _, isSent := offsets.Lookup(t.Topic, s.Partition); !isSent {
@@ -45,9 +49,24 @@ func (t Trim) Apply(ctx context.Context) (results []TrimResult, _ error) {
 		} else if !isAnswered {
 			r.Err = kerr.RequestTimedOut
 		}
-		results = append(results, TrimResult{s, r.LowWatermark, ops.BrokerErrorOf(r.Err, whyNotTrimmed(r.Err, t.Waiting.Groups))})
+		results = append(results, TrimResult{s, r.LowWatermark, ops.BrokerErrorOf(r.Err, whyNotTrimmed(r.Err, t.Waiting.Groups, isMirror))})
 	}
 	return results, nil
+}
+
+// isMirror reports whether the topic is known to be a mirror that is not promoted.
+func (t Trim) isMirror(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	all, _ := ops.Mirrors(ctx, t.conn, "") // After an error there are no links.
+	for _, l := range all.Links {
+		for _, m := range l.Topics {
+			if m.Name == t.Topic {
+				return m.Phase == meta.Copying.String() || m.Phase == meta.Standby.String()
+			}
+		}
+	}
+	return false
 }
 
 func (r TrimResult) failure() error { return r.Err }
@@ -95,12 +114,15 @@ const trimPastGroups = "Let the consumers catch up, trim less, or add --force to
 const trimNeedsDelete = "with cleanup.policy=compact the oldest records may be the newest of their keys; set compact,delete first"
 
 // whyNotTrimmed explains an answer to DeleteRecords, which has no room for a message.
-func whyNotTrimmed(err error, named []string) string {
+func whyNotTrimmed(err error, named []string, isMirror bool) string {
 	switch {
+	case errors.Is(err, kerr.PolicyViolation) && isMirror:
+		return "the topic is a mirror, which follows the log start of its source. Trim it there, or promote it first"
 	case errors.Is(err, kerr.PolicyViolation) && len(named) > 0:
 		return "the records wait for " + GroupsText(named) + " (retention.groups). " + trimPastGroups
-	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
-		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
+	case errors.Is(err, kerr.PolicyViolation): // The user may not see the settings or the mirrors.
+		return "the topic is a mirror or closed for a failback, its records wait for a group of retention.groups, or it is only " +
+			"compacted: " + trimNeedsDelete
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
 		return "the leader cannot ask how far the groups of retention.groups have read, or whether there are any, because their " +
 			"coordinator or the controller does not answer. Trim again later, or add --force to delete the records read or not"
