@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -63,6 +64,7 @@ func (r *renewals) poll(ctx context.Context) {
 			delete(done, p)
 			continue
 		}
+		r.s.uploader.change(p.ID(), func(c *uploadState) { c.shrinkAt = time.Time{} }) // A request does not wait for shrinkRetryDelay.
 		ledger := p.Log().Ledger()
 		gone := ledger.Progress(p.Offsets().LogStart)
 		request := controller.UploadRequest{ID: p.ID(), Cleaned: min(gone.Cleaned, ledger.SupersedeEnd), Reaped: gone.Reaped}

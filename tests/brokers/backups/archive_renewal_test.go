@@ -97,6 +97,23 @@ func TestArchive_ACompactionAsksForTheTombstonesOfAnEarlierRound(t *testing.T) {
 	})
 }
 
+// After a full store, an upload that only drops compacted records is postponed by hours, unless it is requested again.
+func TestArchive_ACompactionAsksAgainAfterAFullStore(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startWithTombstone(t, 1)
+		heal := v.Store.Inject(vfs.Fault{Op: vfs.OpCreate, Path: "*.chunk.tmp", Err: vfs.ErrNoSpace})
+		compactOrders(v)
+		<-time.After(10 * time.Second)
+		heal()
+		<-time.After(time.Minute)
+		if m := ordersManifest(v); m.Cleaned != 0 {
+			t.Fatalf("manifest after the store was full = %+v, want the upload postponed", m)
+		}
+		compactOrders(v)
+		v.Await("it is uploaded again", func() bool { return ordersManifest(v).Cleaned == 5 })
+	})
+}
+
 func TestArchive_ANewUploadYieldsToARestorePointOnce(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := startWithTombstone(t, 1)
