@@ -44,6 +44,8 @@ func TestTopicTrim_SaysThatAMirrorIsTrimmedAtItsSource(t *testing.T) {
 	old.produce("orders", numbered(0, 10)).want(t, 0)
 	p := startCluster(t, brokertest.LoopbackOptions{Set: []string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}})
 	p.mirror("create old --topics orders -y").want(t, 0)
-	p.Await("the records are copied", func() bool { return strings.Contains(p.run("topic trim orders -o end --dry-run").out, "10 records") })
+	p.Await("the records are copied", func() bool {
+		return strings.Contains(p.run("topic trim orders -o end --dry-run").out, "10 records")
+	})
 	p.run("topic trim orders -o 4 -y").want(t, 1, "is a mirror, which follows the log start of its source").without(t, "retention.groups")
 }

@@ -153,8 +153,8 @@ func (s *Survey) trimRemedy(p Place, l Log, start kafka.Offset) (to kafka.Offset
 	if p.Kind == AbortedRecords && (start < l.End || to < l.End) { // Otherwise they are trimmed, but share a segment with later records.
 		to = l.End
 	}
-	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", shell.Holdfast("topic trim", s.Call.Topic).With("-p", l.Partition, "-o", to),
-		units.Plural(max(to-start, 0), "other record"))
+	trim := shell.Holdfast("topic trim", s.Call.Topic).With("-p", l.Partition, "-o", to)
+	now := fmt.Sprintf("`%s` deletes them now, with up to %s.", trim, units.Plural(max(to-start, 0), "other record"))
 	if s.Topic.Mirror.IsCopying() {
 		now = "The topic is a mirror, so trim it at the source."
 	}

@@ -132,7 +132,8 @@ func (c *localCheck) compacted(p *partition.Partition, v *compaction.View, last 
 		if from <= last && w.End == last+1 && p.Log().HasRecords(last, last+1) { // Otherwise it is a marker, which has no key.
 			c.Add(index, last, erasure.Place{Kind: erasure.LastTombstone, Offset: last,
 				Detail: "a tombstone keeps its key while it is the partition's last record",
-				Remedy: fmt.Sprintf("Write a record with another key to partition %d, for a mirror at its source. %s", index, c.call.Again())})
+				Remedy: fmt.Sprintf("Write a record with another key to partition %d, for a mirror at its source. %s",
+					index, c.call.Again())})
 		}
 		if from >= w.End || from == last && w.End == last+1 {
 			continue
