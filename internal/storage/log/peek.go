@@ -13,6 +13,12 @@ type peekReader struct {
 	hasBypassed bool
 }
 
+// peekAfterMs is how long ago a segment must have had its last append. On ext4, an append waits for a direct read of its file.
+const peekAfterMs = 1000
+
+// mayPeek reports whether the read may use a peekReader.
+func (r *reading) mayPeek() bool { return r.l.now()-r.lastAppend >= peekAfterMs }
+
 // ReadAt implements io.ReaderAt.
 func (r *peekReader) ReadAt(p []byte, off int64) (int, error) {
 	if !r.readDirectly(p, off) {

@@ -66,7 +66,8 @@ type reading struct {
 	size, skip    int64        // of the segment
 	end           kafka.Offset // of the segment
 	index         indexes
-	cuts          int // of the log, when it began
+	cuts          int             // of the log, when it began
+	lastAppend    kafka.Timestamp // of the segment
 	sparse        bool
 	transactional bool
 	// walked is where the headers begin that decided what is read. Rot in one of
@@ -218,7 +219,7 @@ func (l *Log) beginRead(q readRequest) (reading, error) {
 	s := floorSegment(l.mu.segments, from)
 	s.Retain()
 	return reading{l: l, s: s, readRequest: q, bound: bound, size: s.size, skip: s.skip, end: s.end, index: s.index,
-		cuts: l.mu.cuts, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s)}, nil
+		cuts: l.mu.cuts, lastAppend: s.lastAppend, sparse: s.sparse, transactional: s.transactions != nil, history: l.historyLocked(s)}, nil
 }
 
 // floorSegment is the segment that holds offset, which is not below the first.
@@ -244,7 +245,7 @@ func (r *reading) read() (rng Range, isDeferred bool, err error) {
 	r.enter(start, r.maxBytes)
 	var headers io.ReaderAt = r.s
 	var peek *peekReader
-	if r.mayDefer && start < r.sweep.coldTo {
+	if r.mayDefer && r.mayPeek() {
 		peek = &peekReader{s: r.s}
 		headers = peek
 	}
