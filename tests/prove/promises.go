@@ -85,7 +85,7 @@ var promises = []promise{
 			"acknowledged record, stores a retry twice, or leaves a replica with wrong records, producers or transactions. The basic " +
 			"events are writes, transactions, kills, starts and trims. The others include evictions, compaction, late responses, power " +
 			"cuts at sampled file operations, restored snapshots and forced recoveries.",
-		parts: []part{{suite: "search", tests: "TestEveryShortHistory", rounds: 1, cases: 2, show: depths}},
+		parts: []part{{suite: "search", tests: "TestEveryShortHistory", rounds: 1, cases: 3, show: depths}},
 	},
 	{
 		name: "virtual-machines", minutes: 10, loopback: true, virtual: true,

@@ -70,17 +70,14 @@ func (x *execution) build(c *client, count int, isTombstone bool) *offered {
 		o.Producer.Epoch = c.txn.Epoch
 	}
 	x.built++
-	builder, padding := record.NewBuilder(o), 0
-	if x.isPadded {
-		padding = 64 << 10
-	}
+	builder := record.NewBuilder(o)
 	keys := "ab"
 	if c.name == 'q' {
 		keys = "ba"
 	}
 	name := func(i int) string { return fmt.Sprintf("%c%d.%d;", c.name, x.built, i) }
 	for i := range count {
-		key, value := []byte{keys[i]}, make([]byte, padding)
+		key, value := []byte{keys[i]}, bytes.Repeat([]byte{byte(x.built)}, x.padding)
 		if isTombstone {
 			value = nil
 		}

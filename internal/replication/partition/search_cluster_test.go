@@ -38,8 +38,9 @@ type execution struct {
 	clients  []*client
 	inFlight []message
 	failures int
+	padding  int // the bytes of each value
 
-	isPadded, hasOldFollowers, pushes, hasLostEpochs, isHealed bool
+	hasOldFollowers, pushes, hasLostEpochs, isHealed bool
 	// hasOutlived is true if the last broker with a crash point had finished its work before that point.
 	hasOutlived bool
 }

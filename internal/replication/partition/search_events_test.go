@@ -86,7 +86,9 @@ var eventKinds = map[string]*eventKind{
 	// Followers fetch as those of release 0.7.0 do.
 	"old-followers": {may: isNew, do: just(func(x *execution) { x.hasOldFollowers = true })},
 	// Records are so large that checkpoints store the producer state.
-	"padded": {may: isNew, do: just(func(x *execution) { x.isPadded = true })},
+	"padded": {may: isNew, do: just(func(x *execution) { x.padding = 64 << 10 })},
+	// Records are so large that followers write them past the page cache.
+	"large": {may: isNew, do: just(func(x *execution) { x.padding = 256 << 10 })},
 
 	// Clients. "send:pp" is a batch of two records from p. p and q are idempotent, t is transactional, and n has no producer id.
 	"send": {may: (*execution).maySend, do: func(x *execution, _ *member, arg string) { x.send(x.client(arg[0]), len(arg), false) }},

@@ -16,15 +16,16 @@ import (
 func TestEveryShortHistory(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(1600))
 	for _, each := range []struct {
-		name, events string
-		depth        int
+		name, opening, events string
+		depth                 int
 	}{
-		{"basic", basicEvents, sizetest.Pick(4, 6)},
-		{"all", allEvents, sizetest.Pick(2, 4)},
+		{"basic", "", basicEvents, sizetest.Pick(4, 6)},
+		{"all", "", allEvents, sizetest.Pick(2, 4)},
+		{"large records'", "large send:p", largeEvents, sizetest.Pick(2, 4)},
 	} {
 		t.Run(each.name, func(t *testing.T) {
 			s, began := &search{failuresMax: 2}, time.Now()
-			s.exhaust(nil, parseAlphabet(each.events), each.depth)
+			s.exhaust(parseSequence(each.opening), parseAlphabet(each.events), each.depth)
 			s.failWithFindings(t)
 			rig.Record(t, rig.Result{Rounds: s.sequences, Other: int64(len(s.findings)), Seconds: time.Since(began).Seconds(),
 				Figures: fmt.Sprintf("%s events to depth %d", each.name, each.depth)})

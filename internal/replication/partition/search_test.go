@@ -41,6 +41,8 @@ const (
 	rareEvents = " send:p+ send:pp send:q send:tt+ send:n abort+ resend+ tombstone filler+ trim:N+ evict:N+ retain+ start:X+ elect:X+" +
 		" late-report:X roll roll:X drop:X checkpoint:X compact:X expire:X fill:X"
 	settingEvents = "min-isr-1 txn-v1 internal padded"
+	// largeEvents follow the setting "large". They leave a follower's records in memory, and crash it while it writes them.
+	largeEvents = "send:p send:q+ copy:X elect:X kill:X power:X start:X trim:N kill:X@ power:X@"
 )
 
 func (s *search) failWithFindings(t *testing.T) {
@@ -100,6 +102,14 @@ func TestSearch_AfterOpenings(t *testing.T) {
 		s.exhaust(parseSequence(opening), parseAlphabet(allEvents), depth)
 	}
 	t.Logf("depth %d after the openings: %d sequences, %d states, %d findings", depth, s.sequences, s.states, len(s.findings))
+	s.failWithFindings(t)
+}
+
+func TestSearch_LargeRecords(t *testing.T) {
+	sizetest.SkipSweep(t)
+	s := &search{failuresMax: *failuresFlag}
+	s.exhaust(parseSequence("large send:p"), parseAlphabet(largeEvents), 2)
+	t.Logf("%d sequences, %d states, %d findings", s.sequences, s.states, len(s.findings))
 	s.failWithFindings(t)
 }
 

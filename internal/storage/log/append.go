@@ -67,8 +67,8 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 		return Span{}, err
 	}
 	at := s.position.size
-	isStaged := isUncached && l.settings().Journaled && s.writer().shouldStage(len(data))
-	if err := l.write(s, data, isStaged); err != nil {
+	isStaged, err := l.write(s, data, isUncached)
+	if err != nil {
 		return Span{}, err
 	}
 	s.position.size += int64(len(data))
@@ -192,16 +192,17 @@ func (s *Segment) oldLocked(c *Config, now kafka.Timestamp) bool {
 	return c.SegmentMs > 0 && s.firstAppend != kafka.NoTimestamp && int64(now-s.firstAppend) > c.SegmentMs
 }
 
-// write puts data at the writer's position of s, or stages it for a direct write if that is wanted and possible. Where
-// that fails, the segment is cut back to what it was, or the log goes offline.
-func (l *Log) write(s *Segment, data []byte, wantsStaging bool) error {
-	p, f := &s.position, s.writer()
+// write puts data at the writer's position of s, and reports whether it has staged them for a direct write. Where that
+// fails, the segment is cut back to what it was, or the log goes offline.
+func (l *Log) write(s *Segment, data []byte, isUncached bool) (isStaged bool, err error) {
+	p, f, isJournaled := &s.position, s.writer(), l.settings().Journaled
+	isDirect := isUncached && isJournaled && f.shouldStage(len(data))
+	isReserved := l.reserve(f, p, int64(len(data)), isDirect)
 	var taken bool
-	var err error
-	switch mayWait := l.reserve(f, p, int64(len(data)), wantsStaging) && l.settings().Journaled; {
-	case mayWait && wantsStaging:
+	switch {
+	case isReserved && isDirect:
 		taken, err = f.stage(data, p.size)
-	case mayWait:
+	case isReserved && isJournaled:
 		taken, err = f.later(data, p.size)
 	default:
 		err = f.flushTail() // apart from the write: what fails here has changed nothing
@@ -211,19 +212,19 @@ func (l *Log) write(s *Segment, data []byte, wantsStaging bool) error {
 		if !errors.Is(err, vfs.ErrNoSpace) {
 			l.fail(err)
 		}
-		return err
+		return false, err
 	}
 	if taken {
-		return nil
+		return isDirect, nil
 	}
 	_, err = f.WriteAt(data, p.size)
 	if err == nil {
-		return nil
+		return false, nil
 	}
 	err = fmt.Errorf("append to segment %s at %d: %w", s.name, p.size, err)
 	if cutErr := f.truncateTail(p.size); cutErr != nil {
 		l.fail(errors.Join(err, cutErr))
-		return err
+		return false, err
 	}
 	p.allocated, p.reserved = p.size, false
 	if !errors.Is(err, vfs.ErrNoSpace) {
@@ -231,7 +232,7 @@ func (l *Log) write(s *Segment, data []byte, wantsStaging bool) error {
 		// with the next one.
 		l.fail(err)
 	}
-	return err
+	return false, err
 }
 
 // noteLocked makes batches that were written at position at visible. It reports whether there
@@ -296,8 +297,7 @@ func (s *segmentState) noteTime() {
 	}
 }
 
-// WriteOut writes the small appends that are in memory only to the log's files. It waits for no disk, so it leaves
-// appends that are staged for a direct write to their sync.
+// WriteOut writes what of the log is in memory only to its files. It waits for no disk.
 // Where it fails the log is offline: the caller was about to count what no file has.
 func (l *Log) WriteOut() error {
 	for _, s := range l.unsealed() {
@@ -305,7 +305,7 @@ func (l *Log) WriteOut() error {
 		if f == nil {
 			continue
 		}
-		if err := f.flushTail(); err != nil {
+		if err := f.flushToCache(); err != nil {
 			err = fmt.Errorf("write segment %s: %w", s.name, err)
 			l.fail(err)
 			return err

@@ -71,12 +71,24 @@ func (f *lazyFile) stage(p []byte, off int64) (bool, error) {
 	return true, nil
 }
 
-// unstageLocked forgets the first n staged runs.
-func (f *lazyFile) unstageLocked(n int) {
-	for _, run := range f.staged[:n] {
+// unstageLocked forgets the staged runs with the indexes [from, to).
+func (f *lazyFile) unstageLocked(from, to int) {
+	for _, run := range f.staged[from:to] {
 		f.of.log.buffers.putChunks(run.chunks)
 	}
-	f.staged = slices.Delete(f.staged, 0, n)
+	f.staged = slices.Delete(f.staged, from, to)
+}
+
+// cacheStagedLocked writes all staged bytes to the page cache, also those that are being written directly.
+func (f *lazyFile) cacheStagedLocked() error {
+	for i := range f.staged {
+		run := &f.staged[i]
+		if err := f.writeCachedPart(run, run.from, run.to); err != nil {
+			return err
+		}
+	}
+	f.unstageLocked(f.inFlight, len(f.staged))
+	return nil
 }
 
 // hasStagedBelow reports whether a byte before the position is staged.
@@ -112,8 +124,11 @@ func (f *lazyFile) writeStaged() (err error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.unstageLocked(written)
+	f.unstageLocked(0, written)
 	f.inFlight = 0
+	if len(f.staged) == 1 && f.staged[0].to-f.staged[0].from < largeAppend { // The small appends that have joined need no chunk.
+		_ = f.cacheStagedLocked() // Otherwise they stay staged, and their sync reports the error.
+	}
 	return err
 }
 
@@ -134,10 +149,8 @@ func (f *lazyFile) writeRun(r *stagedRun) error {
 	for ; first < after; first += pieceBytes {
 		err := vfs.WritePieces(direct, r.pieces(first, min(first+pieceBytes, after)), first)
 		switch {
-		case f.noteRefusal(err):
+		case f.noteRefusal(err), errors.Is(err, vfs.ErrNoSpace): // The page cache can use the reserved blocks as they are.
 			return f.writeCachedPart(r, first, after)
-		case errors.Is(err, vfs.ErrNoSpace):
-			return err
 		case err != nil:
 			return f.of.fail(fmt.Errorf("write segment %s at %d: %w", f.of.name, first, err))
 		}
@@ -148,6 +161,9 @@ func (f *lazyFile) writeRun(r *stagedRun) error {
 
 // writeCachedPart writes the positions [from, to) of a run to the page cache.
 func (f *lazyFile) writeCachedPart(r *stagedRun, from, to int64) error {
+	if from < to { // The last page may hold a later append, and may be loaded from the disk for this write.
+		f.of.revokePages(to-1, to)
+	}
 	for _, piece := range r.pieces(from, to) {
 		if err := f.writeCached(piece, from); err != nil {
 			return err

@@ -104,3 +104,13 @@ func (l *Log) SealedTransactionIndexes() (n int) {
 	}
 	return n
 }
+
+// ChunksInUse returns how many chunks hold staged bytes.
+func (w *WriteBuffers) ChunksInUse() int {
+	w.chunks.Lock()
+	defer w.chunks.Unlock()
+	if !w.chunks.wereMapped {
+		return 0
+	}
+	return chunksMax - len(w.chunks.free)
+}

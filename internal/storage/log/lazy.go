@@ -113,7 +113,7 @@ func (f *lazyFile) Close() error {
 	defer f.writing.End()
 	f.mu.Lock()
 	f.freeLocked()
-	f.unstageLocked(len(f.staged))
+	f.unstageLocked(0, len(f.staged))
 	f.mu.Unlock()
 	return f.File.Close()
 }
@@ -134,6 +134,16 @@ func (f *lazyFile) flush() error {
 		return err
 	}
 	return f.flushTail()
+}
+
+// flushToCache is flush through the page cache, and so without a wait for the disk.
+func (f *lazyFile) flushToCache() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.cacheStagedLocked(); err != nil {
+		return err
+	}
+	return f.flushLocked()
 }
 
 func (f *lazyFile) flushTail() error {
@@ -239,12 +249,16 @@ func (f *lazyFile) Size() (int64, error) {
 	return f.File.Size()
 }
 
-// SyncData implements vfs.File. The memory of a log that is not written any more is
-// given back.
+// SyncData implements vfs.File.
 func (f *lazyFile) SyncData() error {
 	if err := f.writeStaged(); err != nil {
 		return err
 	}
+	return f.syncUnstaged()
+}
+
+// syncUnstaged syncs all but the staged bytes. The memory of a log that is not written any more is given back.
+func (f *lazyFile) syncUnstaged() error {
 	f.mu.Lock()
 	err := f.flushLocked()
 	if err == nil {

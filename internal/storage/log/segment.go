@@ -150,7 +150,9 @@ func (s *Segment) SyncData() error {
 		return s.fail(err)
 	}
 	defer s.done()
+	syncData := f.SyncData
 	if lazy, ok := f.(*lazyFile); ok {
+		syncData = lazy.syncUnstaged // What is staged after this flush belongs to a later sync.
 		if err := lazy.flush(); errors.Is(err, vfs.ErrNoSpace) {
 			return err // nothing was begun
 		} else if err != nil {
@@ -160,7 +162,7 @@ func (s *Segment) SyncData() error {
 			return err
 		}
 	}
-	if err := f.SyncData(); err != nil {
+	if err := syncData(); err != nil {
 		return s.fail(fmt.Errorf("sync segment %s: %w", s.name, err))
 	}
 	return s.enter()
