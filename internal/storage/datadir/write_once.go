@@ -5,16 +5,22 @@ import "time"
 // The journal writes small batches twice, so it carries only half of a disk's bandwidth. When that is the limit, the busy
 // logs take the bulk lane instead, which writes them once (docs/internals/decisions/0033-requests-and-bytes.md).
 //
-// The evidence is the time that appends wait to become durable. A producer keeps a fixed amount in flight, so that time stays
-// long in the lane too, and the change does not undo its own cause.
+// The evidence is the time that appends wait to become durable. The lane needs more requests, and nothing tells beforehand what
+// those cost. It is therefore tried, and given up if it carries less than the journal did.
 
 const (
-	// loadWindow is the period over which the load is measured.
-	loadWindow = 500 * time.Millisecond
-	// The disk is the limit if a load that is not light waits saturatedWait, for saturatedWindows in a row. The lane's
-	// further requests take a small part of that time. The disk stops being the limit at half of that wait.
-	saturatedWait    = 20 * time.Millisecond
-	saturatedWindows = 2
+	// loadWindow is the period over which the load is measured. Every change needs two windows in a row that call for it.
+	loadWindow = 1500 * time.Millisecond
+	// The disk is the limit if a load that is not light waits saturatedWait. It stops being the limit at half of that wait.
+	saturatedWait = 20 * time.Millisecond
+	// Two rates differ if the higher one is rateMargin times the lower one.
+	rateMargin = 1.1
+	// After the lane has carried less than the journal, it is not tried for a pause that doubles between these bounds.
+	trialPauseMin = 30 * time.Second
+	trialPauseMax = 16 * time.Minute
+	// journalRateLife is how long a load above the journal's rate stays in the lane even if it does not wait there. A disk
+	// that was only slow for a while must not keep it there for ever.
+	journalRateLife = 10 * time.Minute
 	// A log is busy if it gets busyBytes during one such wait. A basic cloud volume writes that much a second time as fast as
 	// it serves one more request.
 	busyBytes = 24 << 10
@@ -33,9 +39,11 @@ type saturation struct {
 	bytes, small int64
 	found        float64
 
-	saturated int // for how many windows in a row, up to saturatedWindows
-	// journalRate is the bytes of small batches a second that the saturated journal carried.
+	wasChangeDue bool // in the window before
+	// journalRate is the bytes of small batches a second that the saturated journal carried, at the time `changed`.
 	journalRate float64
+	changed     time.Time // when logs last began or ceased to bypass the journal
+	trialPause  time.Duration
 	// busyRate is the bytes a second from which a log bypasses the journal, or 0 if none does.
 	busyRate float64
 }
@@ -49,7 +57,7 @@ type logLoad struct {
 // appended counts an append of a log. It reports whether the append should bypass the journal because the disk is saturated.
 func (s *saturation) appended(l *logLoad, bytes int64, hasSmallBatches bool, now time.Time) bool {
 	if passed := now.Sub(s.began); passed >= loadWindow {
-		s.judge(passed)
+		s.judge(passed, now)
 		s.window, s.began, s.bytes, s.small, s.found = s.window+1, now, 0, 0, 0
 	}
 	s.backlog += bytes
@@ -72,28 +80,38 @@ func (s *saturation) appended(l *logLoad, bytes int64, hasSmallBatches bool, now
 func (s *saturation) becameDurable(bytes int64) { s.backlog -= bytes }
 
 // judge sets busyRate from the window that has just ended.
-func (s *saturation) judge(length time.Duration) {
+func (s *saturation) judge(length time.Duration, now time.Time) {
 	rate := float64(s.small) / length.Seconds()
-	isBypassing := s.busyRate > 0
-	if isBypassing && rate > s.journalRate*1.1 { // The journal could not carry this load, however short the wait is now.
-		return
-	}
-	// By Little's law, the wait is the mean backlog divided by the rate.
+	// By Little's law, the wait in seconds is the mean backlog divided by the rate of all appends.
 	bytes := float64(max(s.bytes, 1))
 	wait := s.found / bytes / (bytes / length.Seconds())
-	least := saturatedWait
-	if isBypassing {
-		least /= 2
-	}
-	if rate <= lightRate || wait < least.Seconds() {
-		s.saturated, s.busyRate = 0, 0
+	busyRate := max(busyBytes/wait, rate/busyLogsMax)
+	if s.busyRate == 0 {
+		if s.confirm(rate > lightRate && wait >= saturatedWait.Seconds() && now.Sub(s.changed) >= s.trialPause) {
+			s.busyRate, s.journalRate, s.changed = busyRate, rate, now
+		}
 		return
 	}
-	s.saturated = min(s.saturated+1, saturatedWindows)
-	if !isBypassing {
-		s.journalRate = rate
+	isFaster, isSlower := rate > s.journalRate*rateMargin, rate*rateMargin < s.journalRate
+	if isFaster {
+		s.trialPause = 0
 	}
-	if s.saturated == saturatedWindows {
-		s.busyRate = max(busyBytes/wait, rate/busyLogsMax)
+	isHeld := isFaster && now.Sub(s.changed) < journalRateLife
+	isSaturated := rate > lightRate && wait >= saturatedWait.Seconds()/2
+	switch hasPaused := length > 2*loadWindow; {
+	case s.confirm(isSlower || !isSaturated && !isHeld), hasPaused:
+		s.busyRate, s.changed, s.wasChangeDue = 0, now, false
+		if isSlower && wait >= saturatedWait.Seconds() && !hasPaused {
+			s.trialPause = min(max(2*s.trialPause, trialPauseMin), trialPauseMax)
+		}
+	case !isHeld:
+		s.busyRate = busyRate
 	}
+}
+
+// confirm reports whether a change is due for the second window in a row.
+func (s *saturation) confirm(isDue bool) bool {
+	isConfirmed := isDue && s.wasChangeDue
+	s.wasChangeDue = isDue && !isConfirmed
+	return isConfirmed
 }
