@@ -9,14 +9,15 @@ import "time"
 // those cost. It is therefore tried, and given up if it carries less than the journal did.
 
 const (
-	// loadWindow is the period over which the load is measured. Every change needs two windows in a row that call for it.
+	// loadWindow is the period over which the load is measured.
 	loadWindow = 1500 * time.Millisecond
-	// The disk is the limit if a load that is not light waits saturatedWait. It stops being the limit at half of that wait.
+	// The disk is the limit if a load that is not light waits saturatedWait, in two windows in a row. It stops being the
+	// limit after two windows with half of that wait.
 	saturatedWait = 20 * time.Millisecond
 	// Two rates differ if the higher one is rateMargin times the lower one.
-	rateMargin = 1.1
+	rateMargin = 1.15
 	// After the lane has carried less than the journal, it is not tried for a pause that doubles between these bounds.
-	trialPauseMin = 30 * time.Second
+	trialPauseMin = 15 * time.Second
 	trialPauseMax = 16 * time.Minute
 	// journalRateLife is how long a load above the journal's rate stays in the lane even if it does not wait there. A disk
 	// that was only slow for a while must not keep it there for ever.
@@ -98,10 +99,10 @@ func (s *saturation) judge(length time.Duration, now time.Time) {
 	}
 	isHeld := isFaster && now.Sub(s.changed) < journalRateLife
 	isSaturated := rate > lightRate && wait >= saturatedWait.Seconds()/2
-	switch hasPaused := length > 2*loadWindow; {
-	case s.confirm(isSlower || !isSaturated && !isHeld), hasPaused:
+	switch {
+	case s.confirm(!isSaturated && !isHeld), isSlower:
 		s.busyRate, s.changed, s.wasChangeDue = 0, now, false
-		if isSlower && wait >= saturatedWait.Seconds() && !hasPaused {
+		if isSlower && isSaturated { // Otherwise the load has fallen.
 			s.trialPause = min(max(2*s.trialPause, trialPauseMin), trialPauseMax)
 		}
 	case !isHeld:

@@ -43,7 +43,7 @@ func TestSaturation_Phases(t *testing.T) {
 	}{
 		"a saturated disk":                   {100, []phase{{55, 100 * ms, true}, {72, 100 * ms, true}}},
 		"the lane ends the wait":             {100, []phase{{55, 100 * ms, true}, {65, 5 * ms, true}}},
-		"the load falls":                     {100, []phase{{55, 100 * ms, true}, {40, 10 * ms, false}, {55, 100 * ms, true}}},
+		"the load falls":                     {100, []phase{{55, 100 * ms, true}, {40, 5 * ms, false}, {55, 100 * ms, true}}},
 		"the wait is between the two bounds": {6, []phase{{55, 15 * ms, false}, {55, 25 * ms, true}, {55, 15 * ms, true}, {55, 5 * ms, false}}},
 		"a light load on a slow disk":        {10, []phase{{30, time.Second, false}}},
 		"a fast disk":                        {100, []phase{{400, 5 * ms, false}}},
@@ -61,19 +61,20 @@ func TestSaturation_Phases(t *testing.T) {
 
 func TestSaturation_GivesUpASlowerLane(t *testing.T) {
 	s := &steadyLoad{logs: make([]logLoad, 100), now: time.Unix(1, 0)}
-	trials, seconds := 0, 0
-	for range 3600 {
+	const step = 100 * time.Millisecond
+	trials, inLane := 0, time.Duration(0)
+	for range time.Hour / step {
 		wasBypassing, rate := s.busyRate > 0, 80
 		if wasBypassing {
-			rate, seconds = 66, seconds+1
+			rate, inLane = 66, inLane+step
 		}
-		s.run(time.Second, rate, 100*time.Millisecond)
+		s.run(step, rate, 100*time.Millisecond)
 		if !wasBypassing && s.busyRate > 0 {
 			trials++
 		}
 	}
-	if trials < 2 || trials > 9 || seconds > 5*trials {
-		t.Errorf("the lane was tried %d times in an hour, for %d s; want 2 to 9 trials of at most 5 s", trials, seconds)
+	if trials < 2 || trials > 10 || inLane > 2*time.Second*time.Duration(trials) {
+		t.Errorf("the lane was tried %d times in an hour, for %v; want 2 to 10 trials of at most 2 s", trials, inLane)
 	}
 }
 
