@@ -42,6 +42,7 @@
 //	verdicts_test.go      checks the results of health and can-stop
 //	signs_test.go         checks that a retrying producer is never reported as dropping records
 //	topics_test.go        features: plain writes, retention, compaction, elections, undeletion
+//	large_test.go         feature: batches that followers write past the page cache
 //	trims_test.go         feature: DeleteRecords, also into batches and to the log ends of replicas
 //	groups_test.go        feature: consumer groups
 //	added_test.go         feature: partitions are added while groups read with auto.offset.reset=latest

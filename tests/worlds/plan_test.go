@@ -26,6 +26,7 @@ type feature struct {
 func features() []feature {
 	return []feature{
 		{name: "writes", begin: beginWrites},
+		{name: "large-batches", begin: beginLargeBatches},
 		{name: "trims", begin: beginTrims},
 		{name: "retention", begin: beginRetention},
 		{name: "compaction", begin: beginCompaction},

@@ -54,6 +54,8 @@ type world struct {
 	tasks     sync.WaitGroup
 	creations sync.WaitGroup // creations holds the topics that faults are creating.
 	sending   chan struct{}  // sending signals to a goroutine that is waiting at that moment that a record is being sent.
+	// sendingLarge is like sending, but makes that record a large one. It is nil without the feature "large-batches".
+	sendingLarge chan struct{}
 
 	mu        sync.Mutex
 	calmSince time.Time // when the last fault ended; zero during a fault
@@ -201,8 +203,12 @@ func (w *world) play(r round, dice *rand.Rand) {
 // awaitWrite returns while a record is in flight, if one is sent within a second. At most other moments, a fault
 // would hit an idle cluster.
 func (w *world) awaitWrite(dice *rand.Rand) {
+	sending := w.sending
+	if w.sendingLarge != nil {
+		sending = oneOf(dice, w.sending, w.sendingLarge, w.sendingLarge)
+	}
 	select {
-	case <-w.sending:
+	case <-sending:
 		<-time.After(time.Duration(dice.IntN(8000)) * time.Microsecond)
 	case <-time.After(time.Second):
 	}
