@@ -3,7 +3,7 @@
 // killed or brokers change their version. It also reports how fast a distant follower catches up.
 //
 // The tests in faults_test.go inject kills, power cuts, lost and full disks, and network faults. They share the load
-// and the checks of runFaults, and need mkfs.xfs.
+// and the checks of runFaults, and need mkfs.xfs. Kills and power cuts strike during a direct write (direct_test.go).
 //
 // The test of killed leaders needs Java, Maven, Python and mkfs.xfs. In addition to the environment variables of
 // package rig, TestProductionFeaturesAreOn reads:

@@ -27,7 +27,7 @@ type fault struct {
 	inject func(r *faultRun, victim *cluster.Node)
 }
 
-// faultRun is a cluster under load: two producers and a consumer use a plain and a tiered topic, and groups commit offsets.
+// faultRun is a cluster under load: producers and a consumer use a plain and a tiered topic, and groups commit offsets.
 type faultRun struct {
 	*production.Cluster
 	t        *testing.T
@@ -102,7 +102,8 @@ func (r *faultRun) startLoad(seed uint64) {
 	r.commits = startCommitter(r.t, r.Cluster, 2*requestTimeout)
 	r.load = rig.StartLoad(r.t, r.Addr(), r.ledger, seed, []rig.WriterSpec{
 		{Name: "small", Topics: r.topics, SizeMin: 16, SizeMax: 500, Window: 256, Rate: 100, Timeout: requestTimeout},
-		{Name: "large", Topics: r.topics, SizeMin: 50 << 10, SizeMax: 400 << 10, Window: 8, Rate: 1, Timeout: requestTimeout}})
+		{Name: "large", Topics: r.topics, SizeMin: 50 << 10, SizeMax: 400 << 10, Window: 8, Rate: 1, Timeout: requestTimeout},
+		{Name: "burst", Topics: r.topics, SizeMin: 260 << 10, SizeMax: 600 << 10, Window: 12, InBursts: true, Timeout: requestTimeout}})
 	r.load.AllowOldEnds()
 }
 

@@ -24,19 +24,27 @@ import (
 func TestProductionKills(t *testing.T) {
 	runFaultsWith(t, faultOptions{removesRecords: true}, "one broker, or all at once, is killed with kill -9 under load", 18,
 		fault{"a broker is killed", func(r *faultRun, victim *cluster.Node) {
+			r.awaitDirectWrite(victim)
 			r.kill(victim)
 			r.awaitWrites()
 		}},
-		fault{"all brokers are killed", func(r *faultRun, _ *cluster.Node) { r.kill(r.Nodes...) }})
+		fault{"all brokers are killed", func(r *faultRun, victim *cluster.Node) {
+			r.awaitDirectWrite(victim)
+			r.kill(r.Nodes...)
+		}})
 }
 
 func TestProductionPowerCuts(t *testing.T) {
 	runFaults(t, "one broker, or all at once, loses power under load", 18,
 		fault{"a broker loses power", func(r *faultRun, victim *cluster.Node) {
+			r.awaitDirectWrite(victim)
 			r.cutPower(victim)
 			r.awaitWrites()
 		}},
-		fault{"all brokers lose power", func(r *faultRun, _ *cluster.Node) { r.cutPower(r.Nodes...) }})
+		fault{"all brokers lose power", func(r *faultRun, victim *cluster.Node) {
+			r.awaitDirectWrite(victim)
+			r.cutPower(r.Nodes...)
+		}})
 }
 
 // TestProductionPowerCuts would prove nothing if a power cut kept unsynced data.

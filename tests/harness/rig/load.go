@@ -30,6 +30,7 @@ type WriterSpec struct {
 	Linger   time.Duration
 	Timeout  time.Duration // of one request, after which another broker is asked; 0: 5 s and the client's own slack
 	Compress kgo.CompressionCodec
+	InBursts bool // it sends only what Load.Burst asks for
 }
 
 // Load is a set of writers and one tail reader that run through every accident
@@ -59,6 +60,7 @@ type writer struct {
 	id     history.Writer
 	rng    *rand.Rand
 	parked atomic.Bool
+	owed   atomic.Int64 // records of a burst that are not sent yet
 }
 
 // StartLoad starts the writers against topics that exist. Stop ends it.
@@ -109,13 +111,16 @@ func (w *writer) options() []kgo.Opt {
 func (l *Load) write(ctx context.Context, w *writer) {
 	due := time.Now()
 	for ctx.Err() == nil {
-		if l.paused.Load() {
+		if l.paused.Load() || w.spec.InBursts && w.owed.Load() == 0 {
 			w.parked.Store(true)
 			wait(ctx, time.Millisecond)
 			continue
 		}
 		w.parked.Store(false)
 		l.send(ctx, w)
+		if w.spec.InBursts {
+			w.owed.Add(-1)
+		}
 		if w.spec.Pace > 0 {
 			wait(ctx, w.spec.Pace)
 		}
@@ -247,6 +252,15 @@ func (l *Load) Pause(d time.Duration) error {
 
 // Resume lets the writers go on.
 func (l *Load) Resume() { l.paused.Store(false) }
+
+// Burst has each writer with InBursts send `count` more records. It does not wait for them.
+func (l *Load) Burst(count int64) {
+	for _, w := range l.writers {
+		if w.spec.InBursts {
+			w.owed.Add(count)
+		}
+	}
+}
 
 // WaitAcks waits at most d until n more records are acknowledged.
 func (l *Load) WaitAcks(n int64, d time.Duration) error {
