@@ -47,27 +47,34 @@ func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Times
 	if c := l.settings(); int64(len(data)) > c.SegmentBytes {
 		return Span{}, fmt.Errorf("append %d bytes to %s, where segment.bytes is %d: %w", len(data), l.dir, c.SegmentBytes, ErrTooLarge)
 	}
-	return l.append(data, headers, now, sums, Dates{}, false)
+	return l.append(data, headers, now, appendOptions{sums: sums})
 }
 
 // AppendReplica is Append for what another replica has appended before: it was
 // accepted, whatever segment.bytes is now. from are the dates that the records have there.
 func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return l.append(data, headers, now, Sums{}, from, false)
+	return l.append(data, headers, now, appendOptions{from: from})
 }
 
 // AppendUncached is AppendReplica for records that nobody is expected to read soon. Large ones bypass the page cache.
 func (l *Log) AppendUncached(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return l.append(data, headers, now, Sums{}, from, true)
+	return l.append(data, headers, now, appendOptions{from: from, isUncached: true})
 }
 
-func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums, from Dates, isUncached bool) (Span, error) {
-	s, err := l.place(data, headers, now, from)
+// appendOptions are what the kinds of Append differ in.
+type appendOptions struct {
+	sums       Sums
+	from       Dates
+	isUncached bool
+}
+
+func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, o appendOptions) (Span, error) {
+	s, err := l.place(data, headers, now, o.from)
 	if err != nil {
 		return Span{}, err
 	}
 	at := s.position.size
-	isStaged, err := l.write(s, data, isUncached)
+	isStaged, err := l.write(s, data, o.isUncached)
 	if err != nil {
 		return Span{}, err
 	}
@@ -75,13 +82,13 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 	if !isStaged { // Otherwise a reader may get the bytes from the disk.
 		s.trust.noteWritten(at, s.position.size, l.uptime())
 	}
-	if !s.position.sums.addSummed(data, headers[0].CRC, sums) {
+	if !s.position.sums.addSummed(data, headers[0].CRC, o.sums) {
 		s.position.sums.add(data)
 	}
 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
-	s.dateLocked(now, from)
+	s.dateLocked(now, o.from)
 	s.position.sums.handOver(&s.parked)
 	if l.noteLocked(s, at, data, headers, now) {
 		l.mu.given = l.mu.given.Gaps(data)
@@ -222,7 +229,7 @@ func (l *Log) write(s *Segment, data []byte, isUncached bool) (isStaged bool, er
 		return false, nil
 	}
 	err = fmt.Errorf("append to segment %s at %d: %w", s.name, p.size, err)
-	if cutErr := f.truncateTail(p.size); cutErr != nil {
+	if cutErr := f.Truncate(p.size); cutErr != nil {
 		l.fail(errors.Join(err, cutErr))
 		return false, err
 	}

@@ -98,6 +98,13 @@ func (f *lazyFile) hasStagedBelow(position int64) bool {
 	return len(f.staged) > 0 && f.staged[0].from < position
 }
 
+// hasStagedAbove reports whether a byte at or after the position is staged.
+func (f *lazyFile) hasStagedAbove(position int64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.staged) > 0 && f.staged[len(f.staged)-1].to > position
+}
+
 // isWritingDirectly reports whether a direct write is under way.
 func (f *lazyFile) isWritingDirectly() bool {
 	f.mu.Lock()

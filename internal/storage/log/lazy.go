@@ -218,16 +218,14 @@ func (f *lazyFile) WriteAt(p []byte, off int64) (int, error) {
 	return len(p), nil
 }
 
-// Truncate implements vfs.File.
+// Truncate implements vfs.File. What it cuts off the tail is not written first. It waits for the disk only if it cuts off
+// staged bytes, so not when it takes back a failed append.
 func (f *lazyFile) Truncate(size int64) error {
-	if err := f.writeStaged(); err != nil {
-		return err
+	if f.hasStagedAbove(size) {
+		if err := f.writeStaged(); err != nil {
+			return err
+		}
 	}
-	return f.truncateTail(size)
-}
-
-// truncateTail is Truncate for a size that cuts off no staged byte. What it cuts off the tail is not written first.
-func (f *lazyFile) truncateTail(size int64) error {
 	f.mu.Lock()
 	if keep := size - f.at; keep < int64(len(f.tail)) {
 		f.tail = f.tail[:max(keep, 0)]

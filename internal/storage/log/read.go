@@ -266,7 +266,7 @@ func (r *reading) rangeFrom(headers io.ReaderAt, start int64, base kafka.Offset)
 	if known && stop-start <= r.maxBytes {
 		return Range{Position: start, Length: stop - start, Base: base, End: end}, nil
 	}
-	return r.cut(headers, start, base, stop, r.maxBytes, r.minOne)
+	return r.cut(headers, start, base, stop)
 }
 
 // rememberEnd notes where the read ended, unless the log was cut since it began:
@@ -357,9 +357,9 @@ func (r *reading) last() (stop int64, end kafka.Offset, known bool) {
 
 // cut walks to the last batch that ends within maxBytes and below bound. It
 // begins at the last indexed batch that surely does.
-func (r *reading) cut(headers io.ReaderAt, start int64, base kafka.Offset, stop, maxBytes int64, minOne bool) (Range, error) {
+func (r *reading) cut(headers io.ReaderAt, start int64, base kafka.Offset, stop int64) (Range, error) {
 	rng := Range{Position: start, Base: base, End: base}
-	limit := min(stop, start+maxBytes)
+	limit := min(stop, start+r.maxBytes)
 	below := int64(r.bound - r.s.base)
 	e, _, err := r.index.floorEntry(r.s, func(e logfile.IndexEntry) bool { return int64(e.Position) < limit && int64(e.Last) < below })
 	if err != nil {
@@ -380,7 +380,7 @@ func (r *reading) cut(headers io.ReaderAt, start int64, base kafka.Offset, stop,
 		if at == from && from > start {
 			rng.End, r.ended = h.BaseOffset, at
 		}
-		tooLarge := w.Position > limit && !(minOne && at == start)
+		tooLarge := w.Position > limit && !(r.minOne && at == start)
 		if tooLarge || h.End() > r.bound {
 			break
 		}
