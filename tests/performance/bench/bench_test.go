@@ -240,13 +240,13 @@ func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
 }
 
 func TestReadme_ShowsTheLargestLossOfEachKind(t *testing.T) {
-	s := sectionOf(measured(t, 3, 1, "cloud1m", "lat1k", "lz4large", "zstdlarge", "replaylater"))
+	s := sectionOf(measured(t, 3, 1, "cloud1m", "lat1k", "lz4large", "zstdlarge", "history"))
 	without := readmeTable(s)
 	if strings.Contains(without, "| local |") {
 		t.Errorf("no row is lost, but the README has\n%s", without)
 	}
 	for _, c := range []struct{ row, label, ours string }{
-		{"lz4large", rateLabel, "0.9"}, {"replaylater", rateLabel, "0.7 (0.1–2)"}, {"zstdlarge", rateLabel, "5"},
+		{"lz4large", rateLabel, "0.9"}, {"history", rateLabel, "0.7 (0.1–2)"}, {"zstdlarge", rateLabel, "5"},
 		{"lz4large", cpuLabel, "0.2"}, {"zstdlarge", cpuLabel, "1.05"}, {"lat1k", "produce p50, ms", "1,200"},
 	} {
 		s[c.row].results(c.label)[0].cells[ourTitle] = c.ours

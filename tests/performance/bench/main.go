@@ -258,9 +258,6 @@ func (r *report) all(ctx context.Context, f *field) error {
 	if err := f.start(ctx, r.rows); err != nil {
 		return err
 	}
-	if err := r.prepareReplays(ctx, f); err != nil {
-		return err
-	}
 	if err := f.warm(ctx, r.o.warm, r.rows); err != nil {
 		return err
 	}
@@ -269,12 +266,7 @@ func (r *report) all(ctx context.Context, f *field) error {
 			return err
 		}
 	}
-	// The prepared replays come first, before other loads evict their topics.
-	err := r.run(ctx, f, func(r row) bool { return r.replay == replayLater })
-	if ctx.Err() != nil {
-		return err
-	}
-	return errors.Join(err, r.run(ctx, f, func(r row) bool { return loaded(r) && r.replay != replayLater }))
+	return r.run(ctx, f, loaded)
 }
 
 var errInterrupted = errors.New("interrupted")

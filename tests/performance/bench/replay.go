@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/prometheus/procfs"
 
@@ -19,12 +18,8 @@ type replayKind int
 
 const (
 	replayThrice   replayKind = iota + 1 // three consumers in turn, in a page cache that writes have filled
-	replayLater                          // a second consumer, after trustExpiry
 	replayOverflow                       // more than fits, beside producers
 )
-
-// trustExpiry is the time after which Holdfast verifies cached records again (decision 0050).
-const trustExpiry = 5 * time.Minute
 
 // replayRecords returns the number of 1 KiB records in a replayed topic.
 func (o options) replayRecords() int { return 3 * o.records }
@@ -42,9 +37,6 @@ func replayRows() []row {
 				{cpuLabel + " of the second", "brokerCPUs/GB", "", floors{3: {most("kafka", 1.2)}}},
 				fromDisk,
 			}},
-		{name: "replaylater", title: "a second replay, five minutes or more after the first", replay: replayLater, partitions: 3,
-			about: "Holdfast [verifies the records again](../internals/decisions/0050-reads-from-the-disk.md).",
-			figures: []figure{{rateLabel, "MB/s", "", nil}, {cpuLabel, "brokerCPUs/GB", "", nil}, {fromDisk.title, fromDisk.key, "", nil}}},
 		{name: "overflow", title: "a busy and a quiet topic beside a replay of twice the page cache", replay: replayOverflow, partitions: 1,
 			about: "the busy topic gets 2,000 records a second in 6 partitions, and the quiet one 100 in 100.",
 			figures: []figure{
@@ -59,13 +51,6 @@ func replayRows() []row {
 		rows[i].brokers, rows[i].systems = []int{3}, defaults
 	}
 	return rows
-}
-
-func (r row) measureReplay(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
-	if r.replay == replayLater {
-		return r.replayPrepared(ctx, f, s, topic)
-	}
-	return r.replayInFullCache(ctx, f, s, topic)
 }
 
 // fillTopic creates a topic and writes records of 1 KiB to it. The caller removes the topic, unless there is an error.
@@ -163,51 +148,6 @@ func (r row) replayInTurn(ctx context.Context, f *field, s *system, topic string
 	m = replays[1]
 	m.values["first"], m.values["fromDisk"] = replays[0].values["MB/s"], fromDisk
 	return m, nil
-}
-
-// firstReplay is a topic that was read once, and waits for its second replay.
-type firstReplay struct {
-	ended  time.Time
-	remove func()
-}
-
-// prepareReplays writes and reads a topic for each round of the rows with replayLater. The wait for trustExpiry can then
-// pass during Kafka's warm-up.
-func (r *report) prepareReplays(ctx context.Context, f *field) error {
-	f.replayed = map[string]firstReplay{}
-	for _, row := range r.rows {
-		for block := range r.o.blocks {
-			for _, s := range f.systems {
-				if row.replay != replayLater || !row.measures(s) {
-					continue
-				}
-				if err := row.prepareReplay(ctx, f, s, roundTopic(block, row, s)); err != nil {
-					return fmt.Errorf("prepare %s on %s: %w", row.name, s.name, err)
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func (r row) prepareReplay(ctx context.Context, f *field, s *system, topic string) error {
-	if err := f.switchTo(ctx, s); err != nil {
-		return err
-	}
-	remove, err := r.writeHistory(ctx, f, s, topic)
-	if err != nil {
-		return err
-	}
-	_, err = r.replayOnce(ctx, f, s, topic)
-	f.replayed[topic] = firstReplay{time.Now(), remove}
-	return err
-}
-
-func (r row) replayPrepared(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
-	first := f.replayed[topic]
-	defer first.remove()
-	pause(ctx, time.Until(first.ended.Add(trustExpiry)))
-	return r.replayOnce(ctx, f, s, topic)
 }
 
 // The loads beside a replay. Each partition of the quiet topic gets about one record a second, so the replay can evict

@@ -57,7 +57,7 @@ type row struct {
 // measures reports whether the row is run on the system.
 func (r row) measures(s *system) bool {
 	if s.maker == otherBuild {
-		return r.young || !r.alone() && r.replay != replayLater
+		return r.young || !r.alone()
 	}
 	return (r.systems == nil || slices.Contains(r.systems, s.name)) && (s.rows == nil || slices.Contains(s.rows, r.name))
 }
@@ -450,7 +450,7 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 		return r.coldReads(ctx, f, s, topic)
 	}
 	if r.replay != 0 {
-		return r.measureReplay(ctx, f, s, topic)
+		return r.replayInFullCache(ctx, f, s, topic)
 	}
 	if r.history && r.cloud {
 		return r.readOverEqualLink(ctx, f, s, topic)

@@ -114,8 +114,7 @@ type field struct {
 	systems   []*system
 	running   map[program]*cluster
 	disks     disks
-	diskLimit float64                // the MB/s that the local disk writes
-	replayed  map[string]firstReplay // by topic
+	diskLimit float64 // the MB/s that the local disk writes
 	volumes   volumes
 	notShown  []string
 	warmed    string        // what became of the warm-up, as a sentence behind another
