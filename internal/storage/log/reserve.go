@@ -7,9 +7,9 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// A segment reserves as much space ahead of its end as it holds already, within these bounds. A large append has a higher
-// bound. Its bytes then lie in long extents, which ext4 reads with fewer requests and without a buffer head for each
-// block, and a reservation seldom has to wait for a direct write.
+// A segment reserves as much space ahead of its end as it holds already, within these bounds. A large append may reserve
+// more: a quarter of the segment, up to reserveLargeBytesMax. Its bytes then lie in long extents, which ext4 reads without
+// a buffer head for each block, and a reservation seldom has to wait for a direct write.
 const (
 	reserveBytesMin      = 64 << 10
 	reserveBytesMax      = 1 << 20
@@ -28,11 +28,10 @@ func (l *Log) reserve(f *lazyFile, p *writePosition, n int64, isDirect bool) boo
 	if !p.canReserve {
 		return false
 	}
-	most := int64(reserveBytesMax)
+	ahead, needed := min(max(p.size, reserveBytesMin, n), reserveBytesMax), p.size+n
 	if n >= largeAppend || isDirect {
-		most = reserveLargeBytesMax
+		ahead = max(ahead, min(p.size/4, reserveLargeBytesMax, l.settings().SegmentBytes-needed))
 	}
-	ahead, needed := min(max(p.size, reserveBytesMin, n), most), p.size+n
 	if isDirect && !f.isWritingDirectly() { // Reserving early spares a later append the wait for a direct write.
 		needed += ahead / 2
 	}

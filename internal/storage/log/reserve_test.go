@@ -31,6 +31,26 @@ func TestReserve_AtMostOneMiBAhead(t *testing.T) {
 	}
 }
 
+func TestReserve_LargeAppendsReserveAQuarterWithinTheSegment(t *testing.T) {
+	m := newMem(1)
+	o := testOptions(m)
+	o.Config.SegmentBytes = 24 * mib
+	l := mustCreate(t, o)
+	before, most := usedBytes(t, m), int64(0)
+	for range 47 {
+		span, _ := appendBatch(t, l, 1, mib/2, 1000)
+		size := span.Position + span.Length
+		ahead := usedBytes(t, m) - before - size
+		if limit := max(mib, min(size/4, o.Config.SegmentBytes-size)) + vfs.BlockSize; ahead > limit {
+			t.Fatalf("%d bytes are reserved after %d, want at most %d", ahead, size, limit)
+		}
+		most = max(most, ahead)
+	}
+	if most < 3*mib {
+		t.Errorf("at most %d bytes were reserved ahead, want 3 MiB or more", most)
+	}
+}
+
 // A buffered batch needs space for all its bytes, also for those in the range of a reservation that failed.
 func TestReserve_AfterAFailedReservation(t *testing.T) {
 	m := newMem(1)
