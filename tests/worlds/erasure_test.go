@@ -16,8 +16,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/health"
 	opsplan "holdfast/internal/ops/plan"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -205,8 +207,32 @@ func (x *erasures) remedy(ctx context.Context, conn *ops.Conn, c *erasureCase, p
 		}
 	case p.Kind == erasure.RestorePoints && p.Suspended != "":
 		x.w.claimOnce(ctx, dice)
+		if x.w.loading.Err() != nil {
+			return x.acceptTails(ctx, conn)
+		}
 	}
 	return nil
+}
+
+// acceptTails accepts the entries of the loss ledger about tails that followers have set aside, as they may after a blackout.
+// No restore point expires while an entry is open. Entries with any other cause stay open, and so fail the world.
+func (x *erasures) acceptTails(ctx context.Context, conn *ops.Conn) error {
+	brokers, err := ops.ListBrokers(ctx, conn.Client)
+	if err != nil {
+		return err
+	}
+	entries, err := health.LossLedger(ctx, conn.Doors(ctx, kadm.NewClient(conn.Client), brokers), "the cluster")
+	var numbers []int64
+	for _, entry := range entries {
+		if entry.Open && entry.Cause == meta.TailSetAside.String() {
+			numbers = append(numbers, entry.Number)
+		}
+	}
+	if len(numbers) == 0 {
+		return err
+	}
+	x.w.note("operator: loss accept %v", numbers)
+	return health.AcceptLosses(ctx, conn.Client, numbers, "the records were never acknowledged")
 }
 
 // verify searches for all texts that were ever called erased, which now include those of the case.

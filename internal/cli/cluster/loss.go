@@ -3,8 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,8 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -25,7 +21,6 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/health"
-	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )
@@ -161,7 +156,7 @@ func (o lossAccept) run(ctx context.Context, a *app, adm *kadm.Client) error {
 	}
 	if len(numbers) == 0 {
 		a.Talk("nothing to accept: no such loss is open on %s", a.Target)
-	} else if err := sendAcceptance(ctx, a.Client, numbers, o.reason); err != nil {
+	} else if err := health.AcceptLosses(ctx, a.Client, numbers, o.reason); err != nil {
 		return fmt.Errorf("accept losses: %w", err)
 	}
 	results := []acceptedLoss{}
@@ -216,28 +211,6 @@ func readLossLedger(ctx context.Context, a *app, adm *kadm.Client) ([]report.Inc
 		return nil, err
 	}
 	return health.LossLedger(ctx, a.Doors(ctx, adm, brokers), a.Target)
-}
-
-func sendAcceptance(ctx context.Context, to kmsg.Requestor, numbers []int64, reason string) error {
-	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionAccept, int32(ops.RequestTimeout/time.Millisecond)
-	q.Topics = []kmsg.ElectLeadersRequestTopic{} // A null topic list would mean all partitions.
-	// In Kafka's compact encoding, arrays and strings begin with their length plus one.
-	list := binary.AppendUvarint(nil, uint64(len(numbers))+1)
-	for _, n := range numbers {
-		list = binary.BigEndian.AppendUint64(list, uint64(n))
-	}
-	q.UnknownTags.Set(wire.AcceptLossesTag, list)
-	q.UnknownTags.Set(wire.AcceptReasonTag, append(binary.AppendUvarint(nil, uint64(len(reason))+1), reason...))
-	answer, err := q.RequestWith(ctx, to)
-	if err != nil || answer.ErrorCode == 0 {
-		return err
-	}
-	var told wire.ElectLeadersResponse
-	if err := told.Decode(answer.AppendTo(nil), answer.Version); err != nil {
-		return err
-	}
-	return errors.New(display.Detailed(kerr.ErrorForCode(answer.ErrorCode), told.Message))
 }
 
 func printIncidents(a *app, entries []report.Incident) error {
