@@ -29,7 +29,8 @@ func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 		"compaction,operator,bit rot": "tombstone removed,segment expired,trim acknowledged,rot mended,segments remade",
 	} {
 		o, lacking := sim.Options{Faults: strings.Split(features, ",")}, strings.Split(counts, ",")
-		sim.Campaign(o, 30, 1, func(r sim.Result) bool {
+		// The campaign ends once all has happened. The rarest event does in about one world of thirty.
+		sim.Campaign(o, 150, 1, func(r sim.Result) bool {
 			if r.Finding != "" {
 				t.Errorf("-from %d -seeds 1 -faults %q: %s", r.Seed, features, r.Finding)
 			}
