@@ -119,6 +119,20 @@ func TestLogCheck_ReadsTheJournal(t *testing.T) {
 	hf(t, "", "log", "check", dir).want(t, 10, "fault: next start", "acknowledged up to 3")
 }
 
+func TestLogCommands_TakeNoOtherLogFileForASegment(t *testing.T) {
+	dir := dataDir(t, true)
+	err := errors.Join(os.WriteFile(filepath.Join(dir, "audit.log"), nil, 0o600), os.WriteFile(filepath.Join(dir, "audit.log.1"), nil, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const segment = "orders-0/00000000000000000000.log"
+	hf(t, "", "log", "dump", dir).want(t, 0, segment)
+	if err := os.Truncate(filepath.Join(dir, segment), 6000); err != nil {
+		t.Fatal(err)
+	}
+	hf(t, "", "log", "check", dir).want(t, 10, "acknowledged up to 3")
+}
+
 // TestLogCheck_ClosedSegmentsInTheJournal: after a crash, the journal may have the ends of segments that
 // were closed since the last checkpoint.
 func TestLogCheck_ClosedSegmentsInTheJournal(t *testing.T) {

@@ -67,6 +67,9 @@ const segmentSuffix = ".log"
 // segmentName also takes the bytes that a recovery has set aside, whose names end with their position.
 var segmentName = regexp.MustCompile(`\.log(\.\d+)?$`)
 
+// ownSegmentName matches the names that a broker gives such files. Other files end in .log too, such as the audit log.
+var ownSegmentName = regexp.MustCompile(`^\d{20}.*\.log(\.\d+)?$`)
+
 // place is a partition's directory, or one segment file of it.
 type place struct {
 	dir  string
@@ -144,7 +147,7 @@ func (a *app) checkLogs(names []string, running bool) error {
 		}
 	}
 	// A log whose segments were all deleted still has its identity.
-	list, err := places(fsys, names, func(name string) bool { return segmentName.MatchString(name) || name == logfile.NameIdentity })
+	list, err := places(fsys, names, func(name string) bool { return ownSegmentName.MatchString(name) || name == logfile.NameIdentity })
 	if err != nil {
 		return fmt.Errorf("log check: %w", err)
 	}

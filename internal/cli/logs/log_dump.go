@@ -173,7 +173,7 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 		return a.dumpIndexes(names)
 	}
 	fsys := vfs.OS{}
-	list, err := places(fsys, names, segmentName.MatchString)
+	list, err := places(fsys, names, ownSegmentName.MatchString)
 	if err != nil {
 		return fmt.Errorf("log dump: %w", err)
 	}

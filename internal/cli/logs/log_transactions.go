@@ -118,7 +118,7 @@ func (d dumpedIndex) text() string {
 // if an index is unreadable.
 func (a *app) dumpIndexes(names []string) error {
 	fsys := vfs.OS{}
-	list, err := places(fsys, names, segmentName.MatchString)
+	list, err := places(fsys, names, ownSegmentName.MatchString)
 	if err != nil {
 		return fmt.Errorf("log dump: %w", err)
 	}
