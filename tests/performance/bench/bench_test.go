@@ -234,17 +234,17 @@ func sectionOf(r *report) section {
 }
 
 func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
-	if text := readmeTable(sectionOf(measured(t, 3, 7))); strings.Count(text, " | MB/s | 7 | 1 | ") != len(headlines) {
-		t.Errorf("the README would have\n%s", text)
+	text := readmeTable(sectionOf(measured(t, 3, 7)))
+	for _, h := range headlines {
+		if !strings.Contains(text, "| "+h.name+" | 7 | 1 |") {
+			t.Errorf("the README would lack %q:\n%s", h.name, text)
+		}
 	}
 }
 
 func TestReadme_ShowsTheLargestLossOfEachKind(t *testing.T) {
 	s := sectionOf(measured(t, 3, 1, "cloud1m", "lat1k", "lz4large", "zstdlarge", "history"))
 	without := readmeTable(s)
-	if strings.Contains(without, "| local |") {
-		t.Errorf("no row is lost, but the README has\n%s", without)
-	}
 	for _, c := range []struct{ row, label, ours string }{
 		{"lz4large", rateLabel, "0.9"}, {"history", rateLabel, "0.7 (0.1–2)"}, {"zstdlarge", rateLabel, "5"},
 		{"lz4large", cpuLabel, "0.2"}, {"zstdlarge", cpuLabel, "1.05"}, {"lat1k", "produce p50, ms", "1,200"},
@@ -252,10 +252,10 @@ func TestReadme_ShowsTheLargestLossOfEachKind(t *testing.T) {
 		s[c.row].results(c.label)[0].cells[ourTitle] = c.ours
 	}
 	got := readmeTable(s)
-	for _, want := range []string{"first | local | MB/s | 0.7 | 1 | - |", "| local | produce p50, ms | 1,200 | 1 | - |",
-		"zstd, 6 partitions | local | CPU seconds per GB | 1.05 | 1 | - |"} {
-		if !strings.Contains(got, want) || strings.Count(got, "| local |") != 3 {
-			t.Errorf("the README has\n%s\nwant three local rows, among them %q", got, want)
+	for _, want := range []string{"from the disk, MB/s | 0.7 | 1 |", "a second, ms | 1,200 | 1 |",
+		"zstd, 6 partitions, CPU seconds per GB | 1.05 | 1 |"} {
+		if !strings.Contains(got, want) || strings.Count(got, "\n") != strings.Count(without, "\n")+1 {
+			t.Errorf("the README has\n%s\nwant one row beside the headlines, and %q", got, want)
 		}
 	}
 }

@@ -63,7 +63,7 @@ func readSection(text string) section {
 	var conditions string
 	for text := range strings.SplitSeq(text, "\n") {
 		if rest, ok := strings.CutPrefix(text, conditionsPrefix); ok {
-			conditions = expandConditions(conditions, rest)
+			conditions = rest
 		}
 		if m := runLine.FindStringSubmatch(text); m != nil {
 			for name := range strings.SplitSeq(m[1], ", ") {
@@ -97,35 +97,28 @@ func readSection(text string) section {
 // absent is the table cell for a metric that a system has no value for.
 const absent = "-"
 
-// text formats the section as Markdown, with encrypted replication first. Results of benchmarks that table() does
-// not list are dropped.
+// text formats the section as Markdown. Results of benchmarks that table() does not list are dropped.
 func (s section) text(brokers int) string {
 	lines := []string{"", ""}
-	for _, isEncrypted := range []bool{true, false} {
-		var runs grouping
-		for _, row := range table() {
-			if e := s[row.name]; e != nil && e.isEncrypted() == isEncrypted {
-				runs.add(e.run, row.name)
-			}
+	var runs grouping
+	for _, row := range table() {
+		if e := s[row.name]; e != nil {
+			runs.add(e.run, row.name)
 		}
-		if len(runs.keys) > 0 && brokers == 1 {
-			lines = append(lines, "## One broker", "")
-		} else if len(runs.keys) > 0 && !isEncrypted {
-			lines = append(lines, "### Unencrypted replication on loopback", "")
+	}
+	if len(runs.keys) > 0 && brokers == 1 {
+		lines = append(lines, "## One broker", "")
+	}
+	for _, run := range runs.keys {
+		var conditions grouping
+		for _, name := range runs.of[run] {
+			conditions.add(s[name].conditions, name)
 		}
-		for _, run := range runs.keys {
-			var conditions grouping
-			for _, name := range runs.of[run] {
-				conditions.add(s[name].conditions, name)
-			}
-			above := ""
-			for _, text := range conditions.keys {
-				paragraph := []string{conditionsPrefix + shortenConditions(above, text), ""}
-				lines, above = slices.Concat(lines, paragraph, s.tables(brokers, conditions.of[text])), text
-			}
-			lines = append(lines, descriptions(runs.of[run])...)
-			lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run), "")
+		for _, text := range conditions.keys {
+			lines = slices.Concat(lines, []string{conditionsPrefix + text, ""}, s.tables(brokers, conditions.of[text]))
 		}
+		lines = append(lines, descriptions(runs.of[run])...)
+		lines = append(lines, fmt.Sprintf("    %s: %s", strings.Join(runs.of[run], ", "), run), "")
 	}
 	return strings.Join(lines, "\n") + "\n"
 }

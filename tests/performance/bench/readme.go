@@ -26,8 +26,20 @@ const (
 	compilerLabel = "cores used by JIT compilers"
 )
 
-// headlines lists the benchmarks whose rate the README shows, whoever wins.
-var headlines = []string{"cloud1m", "cloud16k100", "cloud16k1", "local16k100"}
+// headline is a figure that the README shows, whoever wins, under a name for readers who do not know the benchmark.
+type headline struct{ row, label, name string }
+
+// headlines are all measured on the local disk.
+var headlines = []headline{
+	{"prod1k", rateLabel, "writing large batches (1 MB), MB/s"},
+	{"local16k100", rateLabel, "writing small batches (16 KB) to 100 partitions, MB/s"},
+	{"lz4large", rateLabel, "writing with lz4, MB/s before compression"},
+	{"zstdlarge", rateLabel, "writing with zstd, MB/s before compression"},
+	{"history", rateLabel, "reading old records from the disk, MB/s"},
+	{"lat1k", "produce p50, ms", "median time to acknowledge, at 1,000 writes a second, ms"},
+	{"lat1k", "produce p99, ms", "99th percentile of that time, ms"},
+	{"prod1k", memoryLabel, "memory of the three brokers together, MB"},
+}
 
 // result is one figure of a benchmark.
 type result struct {
@@ -35,26 +47,29 @@ type result struct {
 	line
 }
 
-// readmeTable formats the README's comparison: the headlines, the largest losses, and the memory.
+// readmeTable formats the README's comparison: the headlines, and then the largest losses that are not among them.
 func readmeTable(s section) string {
-	var rates, memory []result
-	for _, name := range headlines {
-		if e := s[name]; e.isHeadline() {
-			rates = append(rates, e.results(rateLabel)...)
-			memory = append(memory, e.results(memoryLabel)...)
+	lines := []string{"", "", "| | Holdfast | Kafka's defaults |", "|---|--:|--:|"}
+	var shown []result
+	add := func(name string, r result) {
+		if !slices.ContainsFunc(shown, func(other result) bool { return other.entry == r.entry && other.label == r.label }) {
+			shown = append(shown, r)
+			lines = append(lines, fmt.Sprintf("| %s | %s | %s |", name, r.median(ourTitle), r.median(kafkaTitle)))
 		}
 	}
-	lines := []string{"", "", "| load | disks | figure | Holdfast | Kafka's defaults | Kafka with fsync |", "|---|---|---|--:|--:|--:|"}
-	isKafkaCold := false
-	for _, r := range slices.Concat(rates, largestLosses(s), memory[:min(len(memory), 1)]) {
-		text := fmt.Sprintf("| %s | %s | %s | %s | %s | %s |",
-			r.title, r.disks(), r.label, r.median(ourTitle), r.median(kafkaTitle), r.median(kafkaFsyncTitle))
-		if !slices.Contains(lines, text) {
-			lines = append(lines, text)
+	for _, h := range headlines {
+		for _, r := range cmp.Or(s[h.row], &entry{}).results(h.label) {
+			add(h.name, r)
 		}
-		isKafkaCold = isKafkaCold || strings.Contains(r.conditions, notLevelledWords)
 	}
-	if isKafkaCold {
+	for _, r := range largestLosses(s) {
+		name := r.title + ", " + r.label
+		if r.disks() == "cloud" {
+			name = "on simulated cloud volumes, " + name
+		}
+		add(name, r)
+	}
+	if slices.ContainsFunc(shown, func(r result) bool { return strings.Contains(r.conditions, notLevelledWords) }) {
 		lines = append(lines, "", "Kafka was still getting faster when its warm-up ended, so its rates may be too low.")
 	}
 	return strings.Join(lines, "\n") + "\n\n"

@@ -181,16 +181,16 @@ func table() []row {
 					3: {least("kafkaf", 1.3), lastingRate, least("l3f", 0.7), more}}},
 				{"CPU seconds per GB", "brokerCPUs/GB", "", floors{3: {lastingCost}}},
 			}},
-		{name: "prod1k", title: "sustained write throughput with records of 1 KiB", lasting: true, partitions: 6,
+		{name: "prod1k", title: "writes in batches of 1 MB, 6 partitions", lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"},
 			figures: []figure{
-				{"records/s", "msgs/s", "", floors{
+				{rateLabel, "MB/s", "", floors{
 					1: {least("kafkaf", 2.5), least("kafka", 2), least("l1f", 0.8)},
 					3: {least("kafkaf", 1.5), lastingRate, least("l3f", 0.7), more}}},
 				{"CPU seconds per GB", "brokerCPUs/GB", "", floors{
 					1: {most("kafkaf", 0.6), most("kafka", 0.6), most("l1f", 1.8)},
 					3: {most("kafkaf", 0.75), lastingCost, most("l3f", 1.6), less}}},
-				{"memory under load", "brokerRSS", "MB", floors{1: {most("kafka", 0.1)}, 3: {most("kafkaf", 0.1), most("kafka", 0.1)}}},
+				{"memory", "brokerRSS", "MB", floors{1: {most("kafka", 0.1)}, 3: {most("kafkaf", 0.1), most("kafka", 0.1)}}},
 			}},
 		{name: "tlsprod1k", title: "sustained write throughput over TLS with records of 1 KiB", tls: true, lasting: true, partitions: 6,
 			args: []string{"prod", "-size", "1024", "-linger", "5ms"}, systems: []string{"holdfast", "cached", "kafka", "kafkaf"},

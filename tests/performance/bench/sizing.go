@@ -7,7 +7,7 @@ import (
 )
 
 // sizingRows lists the benchmarks on a local disk that the sizing guide shows, beside those on cloud volumes.
-var sizingRows = []string{"lat1k", "local16k100", "replay"}
+var sizingRows = []string{"prod1k", "lat1k", "local16k100", "history"}
 
 // sizingTable formats Holdfast's results for the sizing guide, with one line per load.
 func sizingTable(s section) string {
