@@ -25,7 +25,9 @@ func TestTryWrite_ContinuesInTheMiddleOfARecord(t *testing.T) {
 				t.Errorf("writes of %d bytes stopped after %d, want them to fill the window", size, len(want))
 			}
 			done := make(chan error)
-			go func() { done <- errors.Join(rest.Write(), seal.WriteAll(near, net.Buffers{[]byte("end")}), near.Close()) }()
+			go func() {
+				done <- errors.Join(rest.Write(), seal.WriteAll(near, net.Buffers{[]byte("end")}), near.Close())
+			}()
 			got, err := io.ReadAll(far)
 			if err := errors.Join(err, <-done); err != nil || string(got) != string(want)+"end" {
 				t.Errorf("writes of %d bytes: %d arrived with error %v, want the %d that were written", size, len(got), err, len(want)+3)
