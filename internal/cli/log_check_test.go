@@ -121,9 +121,10 @@ func TestLogCheck_ReadsTheJournal(t *testing.T) {
 
 func TestLogCommands_TakeNoOtherLogFileForASegment(t *testing.T) {
 	dir := dataDir(t, true)
-	err := errors.Join(os.WriteFile(filepath.Join(dir, "audit.log"), nil, 0o600), os.WriteFile(filepath.Join(dir, "audit.log.1"), nil, 0o600))
-	if err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"audit.log", "audit.log.1"} {
+		if err := os.WriteFile(filepath.Join(dir, name), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	const segment = "orders-0/00000000000000000000.log"
 	hf(t, "", "log", "dump", dir).want(t, 0, segment)

@@ -106,7 +106,8 @@ func TestAlterTopics_AFailedOffsetMakesOnlyItsTopicUnknown(t *testing.T) {
 			failed := []kmsg.OffsetFetchResponseGroupTopic{{Topic: topics[0], TopicID: described[topics[0]].ID,
 				Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: -1, ErrorCode: kerr.UnknownServerError.Code}}}}
 			for _, g := range q.Groups {
-				answer.Groups = append(answer.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, Topics: failed, ErrorCode: x.groupError})
+				answer.Groups = append(answer.Groups,
+					kmsg.OffsetFetchResponseGroup{Group: g.Group, Topics: failed, ErrorCode: x.groupError})
 			}
 			return answer, nil, true
 		})

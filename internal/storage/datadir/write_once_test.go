@@ -41,13 +41,13 @@ func TestSaturation_Phases(t *testing.T) {
 		logs   int
 		phases []phase
 	}{
-		"a saturated disk":                   {100, []phase{{55, 100 * ms, true}, {72, 100 * ms, true}}},
-		"the lane ends the wait":             {100, []phase{{55, 100 * ms, true}, {65, 5 * ms, true}}},
-		"the load falls":                     {100, []phase{{55, 100 * ms, true}, {40, 5 * ms, false}, {55, 100 * ms, true}}},
-		"the wait is between the two bounds": {6, []phase{{55, 15 * ms, false}, {55, 25 * ms, true}, {55, 15 * ms, true}, {55, 5 * ms, false}}},
-		"a light load on a slow disk":        {10, []phase{{30, time.Second, false}}},
-		"a fast disk":                        {100, []phase{{400, 5 * ms, false}}},
-		"thousands of logs":                  {2000, []phase{{55, 100 * ms, false}, {55, 5 * time.Second, false}}},
+		"a saturated disk":            {100, []phase{{55, 100 * ms, true}, {72, 100 * ms, true}}},
+		"the lane ends the wait":      {100, []phase{{55, 100 * ms, true}, {65, 5 * ms, true}}},
+		"the load falls":              {100, []phase{{55, 100 * ms, true}, {40, 5 * ms, false}, {55, 100 * ms, true}}},
+		"a wait between the bounds":   {6, []phase{{55, 15 * ms, false}, {55, 25 * ms, true}, {55, 15 * ms, true}, {55, 5 * ms, false}}},
+		"a light load on a slow disk": {10, []phase{{30, time.Second, false}}},
+		"a fast disk":                 {100, []phase{{400, 5 * ms, false}}},
+		"thousands of logs":           {2000, []phase{{55, 100 * ms, false}, {55, 5 * time.Second, false}}},
 	} {
 		s := &steadyLoad{logs: make([]logLoad, c.logs), now: time.Unix(1, 0)}
 		for i, p := range c.phases {

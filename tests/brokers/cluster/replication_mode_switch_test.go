@@ -34,7 +34,8 @@ func TestPageCacheMode_KillKeepsWhatWasStagedAtTheSwitch(t *testing.T) {
 				}
 				l.producer.Produce(t.Context(), &kgo.Record{Topic: largeTopic, Value: []byte(strings.Repeat("v", size))}, nil)
 				<-time.After(100 * time.Millisecond)
-				_, err := kadm.NewClient(l.Client()).AlterTopicConfigs(t.Context(), brokertest.SetConfigs("durability", "page-cache"), largeTopic)
+				change := brokertest.SetConfigs("durability", "page-cache")
+				_, err := kadm.NewClient(l.Client()).AlterTopicConfigs(t.Context(), change, largeTopic)
 				l.Must(err)
 				<-time.After(200 * time.Millisecond)
 				l.Must(brokertest.ProduceOne(second, largeTopic, "after the switch"))

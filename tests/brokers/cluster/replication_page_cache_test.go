@@ -103,7 +103,8 @@ func TestFollower_LargeAppendsBypassThePageCache(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
 				l := startLargeRecords(t, !c.refusesDirectIO)
 				if c.durability != "" {
-					_, err := kadm.NewClient(l.producer).AlterTopicConfigs(t.Context(), brokertest.SetConfigs("durability", c.durability), largeTopic)
+					change := brokertest.SetConfigs("durability", c.durability)
+					_, err := kadm.NewClient(l.producer).AlterTopicConfigs(t.Context(), change, largeTopic)
 					l.Must(err)
 				}
 				l.write(10)
