@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
+	"holdfast/tests/harness/sizetest"
 )
 
 const largeValue = 300_000
@@ -136,6 +137,7 @@ var directSteps = map[byte]func(*followerLog) int{
 }
 
 func TestDirect_EveryShortHistory(t *testing.T) {
+	sizetest.SkipSweep(t)
 	buffers := &log.WriteBuffers{}
 	var try func(history string)
 	try = func(history string) {
