@@ -82,6 +82,8 @@ func (d *Dir) flush(g *group) bool {
 		d.stats.Nanoseconds.Add(int64(took))
 		d.stats.Fsyncs.Observe(took)
 		d.slow.Store(took > slowRound)
+	} else {
+		d.requeueNotes(g)
 	}
 	g.report()
 	g.reset()

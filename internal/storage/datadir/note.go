@@ -27,9 +27,23 @@ func (d *Dir) Note(l *log.Log, highWatermark kafka.Offset) {
 	if s.oldest == 0 { // no entry in the journal has the next checkpoint look at it
 		d.changed.add(l)
 	}
+	d.queueNoteLocked(s)
+}
+
+// queueNoteLocked adds the log's note to the next flush round, once.
+func (d *Dir) queueNoteLocked(s *logState) {
 	if q := &d.mu.queue; s.noted != q.first {
 		s.noted = q.first
 		q.next().notes = append(q.next().notes, s)
+	}
+}
+
+// requeueNotes hands the notes of a group that wrote nothing, such as a barrier alone, to the next flush round.
+func (d *Dir) requeueNotes(g *group) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range g.notes {
+		d.queueNoteLocked(s)
 	}
 }
 

@@ -99,6 +99,16 @@ func TestNote(t *testing.T) {
 	g.want(3, 4)
 }
 
+// A round with only a barrier writes nothing, so a note goes with the round after it.
+func TestNote_OutlivesABarrier(t *testing.T) {
+	g := newNoteGround(t)
+	g.d.Note(g.logs[0], 1)
+	g.must(g.d.Barrier(g.d.ctx))
+	g.write(1)
+	g.crash()
+	g.want(1, 1)
+}
+
 // The rounds that note a high watermark are given back only when it is stored.
 func TestNote_OutlivesItsRounds(t *testing.T) {
 	g := newNoteGround(t)
