@@ -51,6 +51,9 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
 		"compaction removes the window of the log start": "send:p+ retain+ send:t+ abort+ send:q+ reap blackout:A",
 
+		"a forced leader gives up compacted records": "stall:C send:q+ send:q+ compact trim:1+ start:C copy:C force:C",
+		"a replica copies a compacted log again":     "send:p reap send:n send:q+ send:q fill:B restart:B retain compact reap blackout:A",
+
 		"a forced leader continues the store":               "send:p kill:A send:q+ evict:1 force:A start:B+ trim:1",
 		"it has records beyond the store":                   "send:p send:n kill:A send:q+ evict:1 force:A start:B+ trim:1 restart:A",
 		"the store's records end inside its batch":          "send:pp kill:A send:q+ evict:1 force:A start:B+ restart:A",
@@ -72,8 +75,6 @@ func TestSearch_Limits(t *testing.T) {
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B retry:p", refused)
 	expect(t, "it is also refused after a trim", mutant{},
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
-	expect(t, "the retry of a deleted batch is refused once compacted records are given up", mutant{},
-		"stall:C send:q+ send:q+ compact trim:1+ start:C copy:C force:C", refused)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)

@@ -141,14 +141,20 @@ func (l *Log) restoreChecksums(table *producer.Table) {
 	}
 }
 
-// forgetChecksumsAbove removes the file if it names batches at or above the offset `end`, whose offsets other batches will
-// get after a truncation, or if it cannot be read.
+// forgetChecksumsAbove removes the batches at or above the offset `end` from the file, because other batches will get their
+// offsets after a truncation. A truncation must also work on a full disk, so a file that cannot be read or rewritten is removed.
 func (l *Log) forgetChecksumsAbove(end kafka.Offset) error {
 	l.mu.Lock()
 	l.mu.inheritedChecksums = nil
 	l.mu.Unlock()
-	if stored, err := l.readChecksums(); err == nil && (stored == nil || stored.End() <= end) {
+	stored, err := l.readChecksums()
+	if err == nil && (stored == nil || stored.End() <= end) {
 		return nil
+	}
+	if err == nil {
+		if kept := encodeUnlessEmpty(stored.Checksums(0, end)); kept != nil && vfs.WriteFile(l.fsys, l.checksumsPath(), kept) == nil {
+			return nil
+		}
 	}
 	if err := l.fsys.Remove(l.checksumsPath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("remove the checksums of compacted batches: %w", err)
