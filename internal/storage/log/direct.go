@@ -13,8 +13,8 @@ import (
 // reader.
 //
 // Only whole blocks are written directly. A block that the bytes share with other appends goes through the page cache,
-// so the file gets neither padding nor a block that is written both ways. Durability still comes from the segment's
-// fdatasync. The bytes are not trusted, so their first reader verifies them.
+// so the file gets no padding. A block is written both ways only by cacheStagedLocked, and then with the same bytes.
+// Durability still comes from the segment's fdatasync. The bytes are not trusted, so their first reader verifies them.
 
 // stagedRun holds the bytes [from, to) of a segment, which are not in its file yet. The first chunk begins with the block
 // that holds `from`.
@@ -39,9 +39,7 @@ func (r *stagedRun) pieces(from, to int64) (pieces [][]byte) {
 // shouldStage reports whether an append of n bytes is worth a direct write. A small one joins the bytes that are staged,
 // because a write to the page cache would wait for their direct write.
 func (f *lazyFile) shouldStage(n int) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return !f.refusesDirect && (n >= largeAppend || len(f.staged) > 0)
+	return !f.of.refusesDirect.Load() && (n >= largeAppend || f.hasStagedBelow(anyPosition))
 }
 
 // stage takes all of p, which belongs at `off`, or nothing if there are too few free chunks. It reports which, and does not
@@ -68,6 +66,7 @@ func (f *lazyFile) stage(p []byte, off int64) (bool, error) {
 		p = p[copy(piece, p):]
 	}
 	f.staged = append(f.staged[:index], run)
+	f.hasEverStaged.Store(true)
 	return true, nil
 }
 
@@ -93,6 +92,9 @@ func (f *lazyFile) cacheStagedLocked() error {
 
 // hasStagedBelow reports whether a byte before the position is staged.
 func (f *lazyFile) hasStagedBelow(position int64) bool {
+	if !f.hasEverStaged.Load() {
+		return false
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.staged) > 0 && f.staged[0].from < position
@@ -147,7 +149,7 @@ func (f *lazyFile) writeRun(r *stagedRun) error {
 	if err := errors.Join(f.writeCachedPart(r, r.from, first), f.writeCachedPart(r, after, r.to)); err != nil || first == after {
 		return err
 	}
-	direct := f.openDirect()
+	direct := f.of.openDirect(f, vfs.Write)
 	if direct == nil {
 		return f.writeCachedPart(r, first, after)
 	}
@@ -156,7 +158,7 @@ func (f *lazyFile) writeRun(r *stagedRun) error {
 	for ; first < after; first += pieceBytes {
 		err := vfs.WritePieces(direct, r.pieces(first, min(first+pieceBytes, after)), first)
 		switch {
-		case f.noteRefusal(err), errors.Is(err, vfs.ErrNoSpace): // The page cache can use the reserved blocks as they are.
+		case f.of.noteRefusal(err), errors.Is(err, vfs.ErrNoSpace): // The page cache can use the reserved blocks as they are.
 			return f.writeCachedPart(r, first, after)
 		case err != nil:
 			return f.of.fail(fmt.Errorf("write segment %s at %d: %w", f.of.name, first, err))
@@ -180,28 +182,32 @@ func (f *lazyFile) writeCachedPart(r *stagedRun, from, to int64) error {
 	return nil
 }
 
-// openDirect returns a second descriptor of the file, for direct writes. It returns nil if there is none, for example
-// because descriptors have run out or somebody has replaced the file.
-func (f *lazyFile) openDirect() vfs.File {
-	direct, err := f.of.fsys.OpenFile(f.of.name, vfs.Write|vfs.Direct)
-	if err != nil {
-		f.noteRefusal(err)
+// openDirect returns a second descriptor of the segment's open file, which bypasses the page cache. It returns nil if there
+// is none, for example because descriptors have run out or somebody has replaced the file.
+func (s *Segment) openDirect(open vfs.File, how vfs.Flag) vfs.File {
+	if s.refusesDirect.Load() {
 		return nil
 	}
-	if !vfs.IsSameFile(direct, f.File) {
+	direct, err := s.fsys.OpenFile(s.name, how|vfs.Direct)
+	if err != nil {
+		s.noteRefusal(err)
+		return nil
+	}
+	if lazy, isLazy := open.(*lazyFile); isLazy {
+		open = lazy.File
+	}
+	if !vfs.IsSameFile(direct, open) {
 		_ = direct.Close() // nothing was written
 		return nil
 	}
 	return direct
 }
 
-// noteRefusal reports whether err says that the file system has no direct writes. The segment then stages no more appends.
-func (f *lazyFile) noteRefusal(err error) bool {
-	if !errors.Is(err, vfs.ErrDirectUnsupported) {
-		return false
+// noteRefusal reports whether err says that the file system has no direct I/O. The segment then does not try it again.
+func (s *Segment) noteRefusal(err error) bool {
+	isRefused := errors.Is(err, vfs.ErrDirectUnsupported)
+	if isRefused {
+		s.refusesDirect.Store(true)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.refusesDirect = true
-	return true
+	return isRefused
 }

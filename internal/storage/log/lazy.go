@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/platform/turn"
@@ -36,7 +37,7 @@ type lazyFile struct {
 	staged        []stagedRun
 	inFlight      int
 	writing       turn.Turn
-	refusesDirect bool
+	hasEverStaged atomic.Bool // It spares a log of small appends the mutex.
 
 	dirty dirtyRange
 }

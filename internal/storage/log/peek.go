@@ -38,8 +38,8 @@ func (r *peekReader) readDirectly(p []byte, off int64) bool {
 	if f.Resident(off, 1) {
 		return false
 	}
-	direct, err := r.s.fsys.OpenFile(r.s.name, vfs.Direct)
-	if err != nil {
+	direct := r.s.openDirect(f, 0)
+	if direct == nil {
 		return false
 	}
 	defer direct.Close()

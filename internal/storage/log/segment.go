@@ -43,6 +43,8 @@ type Segment struct {
 	// failedLate is true once a Deferred has failed. All later reads verify first, so that lasting damage is an error of
 	// one partition, and closes no further connections.
 	failedLate atomic.Bool
+	// refusesDirect is true once the file system has refused to bypass the page cache.
+	refusesDirect atomic.Bool
 
 	handle struct {
 		sync.Mutex // a leaf; no I/O happens under it, but closing a file that nobody syncs
