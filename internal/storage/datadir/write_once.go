@@ -88,11 +88,21 @@ func (s *saturation) judge(length time.Duration, now time.Time) {
 	wait := s.found / bytes / (bytes / length.Seconds())
 	busyRate := max(busyBytes/wait, rate/busyLogsMax)
 	if s.busyRate == 0 {
-		if s.confirm(rate > lightRate && wait >= saturatedWait.Seconds() && now.Sub(s.changed) >= s.trialPause) {
-			s.busyRate, s.journalRate, s.changed = busyRate, rate, now
-		}
-		return
+		s.considerEntering(rate, wait, busyRate, now)
+	} else {
+		s.considerLeaving(rate, wait, busyRate, now)
 	}
+}
+
+// considerEntering lets the busy logs bypass the journal if the disk is the limit.
+func (s *saturation) considerEntering(rate, wait, busyRate float64, now time.Time) {
+	if s.confirm(rate > lightRate && wait >= saturatedWait.Seconds() && now.Sub(s.changed) >= s.trialPause) {
+		s.busyRate, s.journalRate, s.changed = busyRate, rate, now
+	}
+}
+
+// considerLeaving returns all logs to the journal if the disk is no longer the limit, or if the lane carries less.
+func (s *saturation) considerLeaving(rate, wait, busyRate float64, now time.Time) {
 	isFaster, isSlower := rate > s.journalRate*rateMargin, rate*rateMargin < s.journalRate
 	if isFaster {
 		s.trialPause = 0
