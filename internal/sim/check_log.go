@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
 )
@@ -140,6 +141,22 @@ func (c *checker) shadowOf(r *replica) *shadow {
 	return s
 }
 
+// offsetsOf returns a replica's offsets. A follower that has restarted at a log start offset inside a batch is empty
+// until it fetches that batch. It counts as ending before the batch, so it gets no credit for any part of it.
+func (c *checker) offsetsOf(r *replica) partition.Offsets {
+	o := r.p.Offsets()
+	batch, ok := c.historyOf(r.id).at(o.LogStart)
+	if !ok || o.Leading || o.LogEnd != o.LogStart {
+		return o
+	}
+	for _, offset := range []*kafka.Offset{&o.LogEnd, &o.Durable, &o.HighWatermark} {
+		if *offset == o.LogStart {
+			*offset = batch.base
+		}
+	}
+	return o
+}
+
 // opened looks at a log that a new process has just opened: everything that was
 // durable before is there, and is what it was.
 func (c *checker) opened(r *replica) {
@@ -149,7 +166,7 @@ func (c *checker) opened(r *replica) {
 	s := c.shadowOf(r)
 	before := *s
 	s.spans, s.verified, s.high, s.gone = nil, 0, 0, false
-	o := r.p.Offsets()
+	o := c.offsetsOf(r)
 	if o.LogEnd == 0 {
 		s.rotten = false // the power went while it was being emptied, and it was
 	}
@@ -178,7 +195,7 @@ func (c *checker) opened(r *replica) {
 
 // look follows what became of a log since the last look.
 func (c *checker) look(r *replica) {
-	s, h, o := c.shadowOf(r), c.historyOf(r.id), r.p.Offsets()
+	s, h, o := c.shadowOf(r), c.historyOf(r.id), c.offsetsOf(r)
 	c.retention.checkLogStart(r, s, h)
 	c.w.archiving.noteLogStart(r, o.LogStart)
 	if c.w.load != nil {
@@ -283,7 +300,8 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 	if list = c.historyOf(r.id).before(from, min(to, r.l.Start())); len(list) > 0 {
 		from = list[len(list)-1].end
 	}
-	err = eachBatch(r.l, from, to, func(h record.Header, b []byte) error {
+	// The log start offset may lie inside the batch at `from`. A read there returns the whole batch.
+	err = eachBatch(r.l, max(from, r.l.Start()), to, func(h record.Header, b []byte) error {
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.CompactionState().SupersedeEnd {
 			was = c.original(r.id, from, h, b)
