@@ -149,7 +149,7 @@ func (f *lazyFile) writeRun(r *stagedRun) error {
 	if err := errors.Join(f.writeCachedPart(r, r.from, first), f.writeCachedPart(r, after, r.to)); err != nil || first == after {
 		return err
 	}
-	direct := f.of.openDirect(f, vfs.Write)
+	direct := f.openForDirectWrites()
 	if direct == nil {
 		return f.writeCachedPart(r, first, after)
 	}
@@ -182,22 +182,25 @@ func (f *lazyFile) writeCachedPart(r *stagedRun, from, to int64) error {
 	return nil
 }
 
-// openDirect returns a second descriptor of the segment's open file, which bypasses the page cache. It returns nil if there
-// is none, for example because descriptors have run out or somebody has replaced the file.
-func (s *Segment) openDirect(open vfs.File, how vfs.Flag) vfs.File {
+// openForDirectWrites returns a second descriptor of the file. It returns nil if there is none, for example because
+// descriptors have run out or somebody has replaced the file.
+func (f *lazyFile) openForDirectWrites() vfs.File {
+	direct := f.of.openDirect(vfs.Write)
+	if direct != nil && !vfs.IsSameFile(direct, f.File) {
+		_ = direct.Close() // nothing was written
+		return nil
+	}
+	return direct
+}
+
+// openDirect returns a descriptor of the segment's file that bypasses the page cache, or nil if it gets none.
+func (s *Segment) openDirect(how vfs.Flag) vfs.File {
 	if s.refusesDirect.Load() {
 		return nil
 	}
 	direct, err := s.fsys.OpenFile(s.name, how|vfs.Direct)
 	if err != nil {
 		s.noteRefusal(err)
-		return nil
-	}
-	if lazy, isLazy := open.(*lazyFile); isLazy {
-		open = lazy.File
-	}
-	if !vfs.IsSameFile(direct, open) {
-		_ = direct.Close() // nothing was written
 		return nil
 	}
 	return direct

@@ -38,7 +38,7 @@ func (r *peekReader) readDirectly(p []byte, off int64) bool {
 	if f.Resident(off, 1) {
 		return false
 	}
-	direct := r.s.openDirect(f, 0)
+	direct := r.s.openDirect(0)
 	if direct == nil {
 		return false
 	}
