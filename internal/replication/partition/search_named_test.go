@@ -80,6 +80,7 @@ func TestSearch_Limits(t *testing.T) {
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)
 	expect(t, "a restored leader continues the store, and has no epochs to compare a late follower", mutant{},
 		"send:n send:q+ restart:C restore:A evict:2 kill:B", offline)
+	expect(t, "nor one that has only restarted", mutant{}, "send:qq+ restart:C restore:A evict:2 restart:B", offline)
 }
 
 // A broker crashes at every file operation with which it leaves a bad state.
