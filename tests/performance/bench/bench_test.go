@@ -236,7 +236,11 @@ func sectionOf(r *report) section {
 func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
 	text := readmeTable(sectionOf(measured(t, 3, 7)))
 	for _, h := range headlines {
-		if !strings.Contains(text, "| "+h.name+" | 7 | 1 |") {
+		cells := " | 7 | 1 |"
+		if h.label == memoryLabel {
+			cells = " | 2.33 | 0.333 |"
+		}
+		if !strings.Contains(text, "| "+h.name+cells) {
 			t.Errorf("the README would lack %q:\n%s", h.name, text)
 		}
 	}

@@ -38,7 +38,7 @@ var headlines = []headline{
 	{"history", rateLabel, "reading old records from the disk, MB/s"},
 	{"lat1k", "produce p50, ms", "median time to acknowledge, at 1,000 writes a second, ms"},
 	{"lat1k", "produce p99, ms", "99th percentile of that time, ms"},
-	{"prod1k", memoryLabel, "memory of the three brokers together, MB"},
+	{"prod1k", memoryLabel, "memory of each broker while writing large batches, MB"},
 }
 
 // result is one figure of a benchmark.
@@ -54,7 +54,7 @@ func readmeTable(s section) string {
 	add := func(name string, r result) {
 		if !slices.ContainsFunc(shown, func(other result) bool { return other.entry == r.entry && other.label == r.label }) {
 			shown = append(shown, r)
-			lines = append(lines, fmt.Sprintf("| %s | %s | %s |", name, r.median(ourTitle), r.median(kafkaTitle)))
+			lines = append(lines, fmt.Sprintf("| %s | %s | %s |", name, r.headlineCell(ourTitle), r.headlineCell(kafkaTitle)))
 		}
 	}
 	for _, h := range headlines {
@@ -135,15 +135,24 @@ func (l line) median(title string) string {
 	return cmp.Or(value, absent)
 }
 
+// number returns a system's median, or 0 if it has none.
+func (l line) number(title string) float64 {
+	value, _ := strconv.ParseFloat(strings.ReplaceAll(l.median(title), ",", ""), 64) // An absent figure gives 0.
+	return value
+}
+
+// headlineCell is like median, but gives the memory of one of the three brokers instead of their total.
+func (l line) headlineCell(title string) string {
+	if total := l.number(title); l.label == memoryLabel && total > 0 {
+		return plain(total / 3)
+	}
+	return l.median(title)
+}
+
 // ratio divides the median of one system by that of another. It returns 0 unless both are above 0.
 func (l line) ratio(dividend, divisor string) float64 {
-	var values [2]float64
-	for i, title := range []string{dividend, divisor} {
-		value, err := strconv.ParseFloat(strings.ReplaceAll(l.median(title), ",", ""), 64)
-		if err != nil || value <= 0 {
-			return 0
-		}
-		values[i] = value
+	if l.number(dividend) <= 0 || l.number(divisor) <= 0 {
+		return 0
 	}
-	return values[0] / values[1]
+	return l.number(dividend) / l.number(divisor)
 }
