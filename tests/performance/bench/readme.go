@@ -36,6 +36,7 @@ var headlines = []headline{
 	{"lz4large", rateLabel, "writing with lz4, MB/s before compression"},
 	{"zstdlarge", rateLabel, "writing with zstd, MB/s before compression"},
 	{"history", rateLabel, "reading old records from the disk, MB/s"},
+	{"history", cpuLabel, "CPU seconds to read 1 GB of those records"},
 	{"lat1k", "produce p50, ms", "median time to acknowledge, at 1,000 writes a second, ms"},
 	{"lat1k", "produce p99, ms", "99th percentile of that time, ms"},
 	{"prod1k", memoryLabel, "memory of each broker while writing large batches, MB"},
