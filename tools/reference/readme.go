@@ -47,7 +47,7 @@ const (
 	tableHead = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n"
 	lossPart  = tableHead + "| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n\n" +
 		"In [this test](docs/reference/proof.md), a client uses `acks=all`, and all three brokers lose power after every 50 s of writes. " +
-		"Kafka loses the last 15 s of writes, which Linux has not yet written to the disk.\n"
+		"Kafka loses the last 15 s of writes, because the test writes its page cache to the disk after 35 s, as Linux would.\n"
 	failover = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
 		"when it freezes, for FROZEN. [Other clients take longer](docs/guide/failover.md).\n"
 )

@@ -283,7 +283,7 @@ func localRows() []row {
 	written := figure{"bytes written to the disk per byte produced", "diskBytes/byte", "", nil}
 	return []row{compressed("lz4"), compressed("zstd"),
 		{name: "local16k100", title: "8 producers write batches of 16 KB, 100 partitions", brokers: []int{3}, lasting: true,
-			about:      "Kafka has had to write all three replicas to the disk if it shows about 3 bytes per byte produced.",
+			about:      "about 3 bytes per byte produced mean that Kafka, too, wrote all three replicas to the disk during the round.",
 			partitions: 100, systems: []string{"holdfast", "kafka", "kafkaf"}, args: append(slices.Clone(likeJava), "-clients", "8"),
 			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", nil}, written}},
 	}
