@@ -187,7 +187,7 @@ func TestGolden_Health(t *testing.T) {
 	growing.partitions = []report.PartitionStatus{{Topic: "grows", Index: 1, Leading: true, MinISR: 1}}
 	ill := statusCluster{
 		status: report.BrokerStatus{Quorum: quorum, Checks: []report.CheckStatus{
-			{Name: "serving", OK: true}, {Name: "logs", OK: true, Damage: true, Reason: "1 partitions could not\x1b be opened"},
+			{Name: "serving", OK: true}, {Name: "logs", OK: true, Damage: true, Reason: "1 partition could not\x1b be opened"},
 			{Name: "unsafe setting", OK: true, Reason: "acks.policy=allow"},
 		}},
 		registered: []kmsg.DescribeClusterResponseBroker{

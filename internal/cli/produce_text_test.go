@@ -60,7 +60,7 @@ func TestProduce_CSV(t *testing.T) {
 		hf(t, "", "topic", "trim", "t", "-o", "end", "--yes", "-b", addr).want(t, 0)
 	}
 	for in, says := range map[string]string{
-		"id,name\n1\n":           "line 2: this row has 1 columns, but the first row names 2 (id, name)",
+		"id,name\n1\n":           "line 2: this row has 1 column, but the first row names 2 (id, name)",
 		"no,name\n1,2\n":         "names no, name",
 		"id,a;b\n1,2\n":          "choose one with --csv-separator",
 		"id,name\n1,\"x\n":       "never ends",

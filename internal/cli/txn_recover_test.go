@@ -28,15 +28,15 @@ func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
 		line := []string{"cluster", "recover", backup, "--remake-lost", "--dry-run", "--broker-secret-file", secret}
 		return hf(t, "", append(line, more...)...)
 	}
-	plan().want(t, 0, "1 transactions are open", "payer (Ongoing) in t-0", "add --stale")
-	plan("--stale").want(t, 0, "1 transactions may be in doubt", "payer (Ongoing) in t-0")
+	plan().want(t, 0, "1 transaction is open", "payer (Ongoing) in t-0", "add --stale")
+	plan("--stale").want(t, 0, "1 transaction may be in doubt", "payer (Ongoing) in t-0")
 	onTerminal := func(answers string, more ...string) result {
 		c := newCall(answers)
 		c.inTTY = true
 		code := c.run(t, append([]string{"cluster", "recover", backup, "--remake-lost", "--broker-secret-file", secret}, more...)...)
 		return result{code, c.out.String(), c.err.String()}
 	}
-	const question, doubted, open = "Did the cluster go on without broker", "may be in doubt", "1 transactions are open"
+	const question, doubted, open = "Did the cluster go on without broker", "may be in doubt", "1 transaction is open"
 	for answer, want := range map[string]string{"yes": doubted, "I do not know": doubted, "": doubted, "no idea": doubted, "No": open} {
 		onTerminal(answer+"\nstop\n").want(t, 1, question, want, "not confirmed")
 	}

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"holdfast/internal/platform/units"
 )
 
 // Verdict is what Check says of one setting.
@@ -253,7 +255,9 @@ func CheckKind(settings []Setting) error {
 		}
 	}
 	if unknown := len(settings) - known; unknown > 2*known {
-		return fmt.Errorf("this is not a broker's configuration: %d of %d keys are not settings, for example %q; expected KEY=VALUE lines as in Kafka's server.properties", unknown, len(settings), clip(strange))
+		return fmt.Errorf("this is not a broker's configuration: %d of %s, for example %q; "+
+			"expected KEY=VALUE lines as in Kafka's server.properties",
+			unknown, units.PluralAs(len(settings), "key is not a setting", "keys are not settings"), clip(strange))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -46,7 +47,9 @@ type Tokens struct {
 type Passwords map[string]string
 
 // String returns only the number of users, so that passwords are never printed.
-func (p Passwords) String() string { return fmt.Sprintf("(passwords of %d users)", len(p)) }
+func (p Passwords) String() string {
+	return fmt.Sprintf("(passwords of %s)", units.Plural(len(p), "user"))
+}
 
 // GoString returns only the number of users, so that %#v does not reveal passwords.
 func (p Passwords) GoString() string { return p.String() }

@@ -216,7 +216,7 @@ func TestScript_Users(t *testing.T) {
 		listed + "KAFKA_LISTENERS=SASL_SSL://:1 KAFKA_SSL_KEYSTORE_LOCATION=/k":             "3 " + both + " " + both,
 		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/pw":                    "3 map[a:1 b:2] map[a:1 b:2]",
 		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE=/gone":                  "!KAFKA_CLIENT_PASSWORDS_FILE: open /gone",
-		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2":                     "!1 passwords for the 2 users",
+		scram + "KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS=hunter2":                     "!1 password for the 2 users",
 		scram + "KAFKA_CLIENT_USERS=user":                                                   "!0 passwords",
 		scram + "KAFKA_CLIENT_USERS=ANONYMOUS KAFKA_CLIENT_PASSWORDS=hunter2":               "!choose another name",
 		plain + opts + "/jaas":           `1 map[kafka-ui:ui shop:a//b "c" \] map[]`,

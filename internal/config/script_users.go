@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -96,8 +97,9 @@ func (x *script) listedUsers(on Listener) Passwords {
 	case len(x.refused) > 0: // An earlier error may mean that the file with the users or the passwords is missing.
 		return nil
 	case len(names) != len(passwords):
-		x.refuse("KAFKA_CLIENT_PASSWORDS", fmt.Sprintf("it has %d passwords for the %d users of KAFKA_CLIENT_USERS; list one for each, "+
-			"separated by commas, and without commas, semicolons or blanks in them", len(passwords), len(names)))
+		x.refuse("KAFKA_CLIENT_PASSWORDS", fmt.Sprintf("it has %s for the %s of KAFKA_CLIENT_USERS; list one for each, "+
+			"separated by commas, and without commas, semicolons or blanks in them",
+			units.Plural(len(passwords), "password"), units.Plural(len(names), "user")))
 		return nil
 	case len(names) > usersMax:
 		x.refuse("KAFKA_CLIENT_USERS", fmt.Sprintf(

@@ -50,7 +50,7 @@ func (n *Node) unopened(failed map[kafka.TopicIDPartition]error) string {
 		places = append(places, text)
 	}
 	slices.Sort(places)
-	return fmt.Sprintf("%d partitions could not be opened: %s", len(failed), healthcheck.ListNames(places))
+	return fmt.Sprintf("%s could not be opened: %s", units.Plural(len(failed), "partition"), healthcheck.ListNames(places))
 }
 
 // failedReplicas returns a health check that lists the open replicas that take no records any more.

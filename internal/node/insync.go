@@ -119,7 +119,7 @@ func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u
 
 // describeBehind describes the replicas that have not diverged, and their progress.
 func (u unsynced) describeBehind() string {
-	text := fmt.Sprintf("%d of %d replicas here are not in sync yet: %s", u.replicas, u.all, u.first)
+	text := fmt.Sprintf("%d of %s not in sync yet: %s", u.replicas, units.PluralAs(u.all, "replica here is", "replicas here are"), u.first)
 	switch {
 	case u.closed:
 		text += " does not open"
@@ -144,8 +144,12 @@ func (u unsynced) check(wait, left time.Duration) *finding.Finding {
 		texts = append(texts, u.describeBehind())
 	}
 	if u.diverged.Count > 0 {
-		texts = append(texts, fmt.Sprintf("%d of %d replicas here have diverged, and do not catch up by themselves: %s. Take the "+
-			"steps in the `diverged` line", u.diverged.Count, u.all, healthcheck.ListDiverged(u.diverged)))
+		state := "have diverged, and do not catch up by themselves"
+		if u.all == 1 {
+			state = "has diverged, and does not catch up by itself"
+		}
+		texts = append(texts, fmt.Sprintf("%d of %s here %s: %s. Take the steps in the `diverged` line",
+			u.diverged.Count, units.Plural(u.all, "replica"), state, healthcheck.ListDiverged(u.diverged)))
 	}
 	text := strings.Join(texts, "; ")
 	if left > 0 {

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reassignmentsvc"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 )
@@ -122,8 +123,9 @@ func (n *Node) strayDirectories() []finding.Finding {
 	case err != nil && n.ready.Load():
 		reason = fmt.Sprintf("it is unknown whether this broker keeps the files of removed replicas: %v. Check its disk", err)
 	case count > 0:
-		reason = fmt.Sprintf("%d partition directories do not belong to any replica; see the log. If other brokers were restored from "+
-			"backups or have lost records, these may have the only copy of acknowledged records", count)
+		reason = fmt.Sprintf("%s not belong to any replica; see the log. If other brokers were restored from "+
+			"backups or have lost records, these may have the only copy of acknowledged records",
+			units.PluralAs(count, "partition directory does", "partition directories do"))
 	default:
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
@@ -107,9 +108,9 @@ func (n *Node) tooManyLogs() string {
 		return ""
 	}
 	files := vfs.OpenFiles(n.o.Env.FS)
-	return fmt.Sprintf("%d partitions are closed on this broker, without any loss: it keeps only %d open, to leave files for "+
+	return fmt.Sprintf("%s closed on this broker, without any loss: it keeps only %d open, to leave files for "+
 		"clients, because %s. Deleting topics with --now, or purging deleted ones, helps too",
-		closed, n.dir.Logs(), config.RaiseOpenFiles(files))
+		units.PluralAs(closed, "partition is", "partitions are"), n.dir.Logs(), config.RaiseOpenFiles(files))
 }
 
 // sayOpenFiles tells at a start what the limit of open files allows.

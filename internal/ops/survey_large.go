@@ -13,6 +13,7 @@ import (
 
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
@@ -61,7 +62,8 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 			Partition: p.Index}, Leader: p.Leader, Epoch: -1, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
 	}
 	if n := s.Unsettled.Unlisted.Partitions; n > 0 {
-		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))
+		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%s only counted", units.PluralAs(n,
+			"more partition lacks a leader or a replica, and is", "more partitions lack a leader or a replica, and are")))
 	}
 	if v := s.Evaluate(); !v.IsHealthy() {
 		s.addLeaderReports(ctx, report.RefusingRoute, true)

@@ -40,7 +40,7 @@ func DownloadText(ctx context.Context, a *Conn, topic [16]byte, offsets int64) s
 		return ""
 	}
 	if bytes := TieredTopics(ctx, a)[kafka.UUID(topic).String()].BytesOf(offsets); bytes > 0 {
-		return fmt.Sprintf("about %s (%d evicted records) from the store", units.Size(bytes), offsets)
+		return fmt.Sprintf("about %s (%s) from the store", units.Size(bytes), units.Plural(offsets, "evicted record"))
 	}
-	return fmt.Sprintf("about %d evicted records from the store", offsets)
+	return fmt.Sprintf("about %s from the store", units.Plural(offsets, "evicted record"))
 }

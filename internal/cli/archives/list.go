@@ -59,7 +59,7 @@ func (r *readOnlyRun) listPoints(ctx context.Context, from restore.Source, all b
 			p.Line("Archive %s has %s.", a.Archive, units.Plural(len(a.Points)+a.Earlier, "restore point"))
 		}
 		if a.Earlier > 0 {
-			p.Line("These are the newest; --all lists the %d earlier ones, too.", a.Earlier)
+			p.Line("These are the newest; --all lists the %s, too.", units.Plural(a.Earlier, "earlier one"))
 		}
 		r.writePoints(p, a.Points, wide || a.Conflict)
 		if a.Conflict {

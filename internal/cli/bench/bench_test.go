@@ -207,7 +207,7 @@ func TestFailedWritesAreCounted(t *testing.T) {
 		}
 		return 0
 	})
-	s.bench("--no-idempotence"+untilCtrlC, 10, "; 1 failed", "1 writes were refused, the first with: INVALID_RECORD", "deleted topic")
+	s.bench("--no-idempotence"+untilCtrlC, 10, "; 1 failed", "1 write was refused, the first with: INVALID_RECORD", "deleted topic")
 }
 
 func TestWritesWithoutAnAnswerFail(t *testing.T) {

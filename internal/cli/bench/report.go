@@ -96,16 +96,17 @@ func (r result) notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf(format, args...))
 		}
 	}
-	note(r.Failed > r.Unanswered, "FAILED: %d writes were refused, the first with: %s", r.Failed-r.Unanswered, display.Clean(r.Failure))
-	note(r.Unanswered > 0, "FAILED: %d writes were not acknowledged when the wait ended. A broker is slow or away, "+
-		"or too few replicas are in sync.", r.Unanswered)
-	note(r.Abandoned > 0, "incomplete: Ctrl-C has ended the wait for the answers to %d writes.", r.Abandoned)
+	note(r.Failed > r.Unanswered, "FAILED: %s refused, the first with: %s",
+		units.PluralAs(r.Failed-r.Unanswered, "write was", "writes were"), display.Clean(r.Failure))
+	note(r.Unanswered > 0, "FAILED: %s not acknowledged when the wait ended. A broker is slow or away, "+
+		"or too few replicas are in sync.", units.PluralAs(r.Unanswered, "write was", "writes were"))
+	note(r.Abandoned > 0, "incomplete: Ctrl-C has ended the wait for the answers to %s.", units.Plural(r.Abandoned, "write"))
 	note(r.Interrupted, "note: Ctrl-C has ended the measurement early.")
-	note(r.Unread > 0, "incomplete: the consumer had not got %d acknowledged records when the wait ended.", r.Unread)
+	note(r.Unread > 0, "incomplete: the consumer had not got %s when the wait ended.", units.Plural(r.Unread, "acknowledged record"))
 	note(r.ReadFailure != "", "note: the consumer's first error was: %s", display.Clean(r.ReadFailure))
 	note(r.Latency == nil && r.Failed == 0, "incomplete: no record was sent after the warm-up.")
-	note(r.Unsent > 0, "note: the rate of %d was not reached. %d records were never sent, and count with the time that they had waited.",
-		r.Load.Rate, r.Unsent)
+	note(r.Unsent > 0, "note: the rate of %d was not reached. %s had waited.", r.Load.Rate, units.PluralAs(r.Unsent,
+		"record was never sent, and counts with the time that it", "records were never sent, and count with the time that they"))
 	note(r.Latency != nil && r.Load.Rate == 0 && r.Load.Pending*r.Load.RecordSize > 5*r.Load.BatchSize*r.Load.Partitions,
 		"note: at full speed, latency is mostly the wait in the producer. To measure the cluster's, give a lower --rate.")
 	return notes

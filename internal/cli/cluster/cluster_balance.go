@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -107,7 +108,7 @@ func (o *balance) pollLiveBrokers(ctx context.Context) (connect.Progress, error)
 	if err != nil || up >= o.expect {
 		return connect.Progress{}, err
 	}
-	return connect.Progress{Waits: fmt.Sprintf("%d of %d brokers are up", up, o.expect)}, nil
+	return connect.Progress{Waits: fmt.Sprintf("%d of %s up", up, units.PluralAs(o.expect, "broker is", "brokers are"))}, nil
 }
 
 func (o *balance) poll(ctx context.Context) (connect.Progress, error) {

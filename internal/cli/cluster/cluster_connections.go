@@ -110,7 +110,8 @@ func connectionsText(all ops.Connections, by []string, wide bool) string {
 	text := command.GridText([]any{"BROKER", "CONNECTIONS", "LIMIT"}, totals) + "\n" +
 		command.GridText(append(header, "CONNECTIONS", "IDLE", "RECEIVED", "SENT"), grid)
 	if omitted > 0 {
-		text += fmt.Sprintf("and %d more rows; --by address sums them up, and -O wide lists up to 1000 for each broker\n", omitted)
+		text += fmt.Sprintf("and %s; --by address sums them up, and -O wide lists up to 1000 for each broker\n",
+			units.Plural(omitted, "more row"))
 	}
 	if betweenBrokers > 0 {
 		text += "and " + units.Plural(betweenBrokers, "connection") + " between brokers, which -O wide lists\n"

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/cli/topics"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -180,8 +181,8 @@ func (o *decommission) poll(ctx context.Context, adm *kadm.Client) (connect.Prog
 			o.Talk("broker %d: no replicas and no votes are left, safe to stop. The cluster removes it then", id)
 		}
 		if b := brokerIn(l.status, id); b != nil && b.Strays > 0 {
-			o.Talk("warning: keep the disk of broker %d for now: %d directories that its log names may have the only copy of lost records",
-				id, b.Strays)
+			o.Talk("warning: keep the disk of broker %d for now: %s that its log names may have the only copy of lost records",
+				id, units.Plural(b.Strays, "directory"))
 		}
 	}
 	return connect.Progress{}, nil

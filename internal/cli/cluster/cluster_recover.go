@@ -392,10 +392,11 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		}
 		for _, f := range fates {
 			if d.IsCopy() && f.fate == survivor.Behind {
-				f.text = behindInCopy
+				f.one, f.many = "continues "+behindInCopy, "continue "+behindInCopy
 			}
 			if n := plan.Count(f.fate); n > 0 {
-				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
+				heading := units.PluralAs(n, "partition "+f.one, "partitions "+f.many)
+				fmt.Fprintf(&b, "\n%s\n%s", heading, partitionLines(plan, f.fate, wide || f.always))
 			}
 		}
 		if slices.ContainsFunc(plan.Partitions, holdsOffsets) {
@@ -422,19 +423,24 @@ func holdsSchemas(p survivor.Partition) bool { return p.Topic == kafka.SchemasTo
 
 // fates are what a person reads of them, the good news first.
 var fates = []struct {
-	fate   survivor.Fate
-	text   string
-	always bool // list the partitions
+	fate      survivor.Fate
+	one, many string // what follows "1 partition" and "2 partitions"
+	always    bool   // list the partitions
 }{
-	{survivor.Whole, "continue with every record that was acknowledged until then, as far as this broker knows.", false},
-	{survivor.Waits, "have copies on other survivors, too. They continue once these have been added, from the most complete copy.", false},
-	{survivor.Behind, "continue, but this copy was not in sync: acknowledged records are missing.", true},
-	{survivor.Gone, "have no copy on any survivor. They stay without a leader; --remake-lost recreates them, empty.", true},
-	{survivor.Remade, "have no copy on any survivor, and are recreated, empty. Their records are lost.", true},
+	{survivor.Whole, "continues with every record that was acknowledged until then, as far as this broker knows.",
+		"continue with every record that was acknowledged until then, as far as this broker knows.", false},
+	{survivor.Waits, "has copies on other survivors, too. It continues once these have been added, from the most complete copy.",
+		"have copies on other survivors, too. They continue once these have been added, from the most complete copy.", false},
+	{survivor.Behind, "continues, but this copy was not in sync: acknowledged records are missing.",
+		"continue, but this copy was not in sync: acknowledged records are missing.", true},
+	{survivor.Gone, "has no copy on any survivor. It stays without a leader; --remake-lost recreates it, empty.",
+		"have no copy on any survivor. They stay without a leader; --remake-lost recreates them, empty.", true},
+	{survivor.Remade, "has no copy on any survivor, and is recreated, empty. Its records are lost.",
+		"have no copy on any survivor, and are recreated, empty. Their records are lost.", true},
 }
 
 // behindInCopy is the text of survivor.Behind for a backup. The metadata does not tell a stop from a replica that lagged.
-const behindInCopy = "continue with what was acknowledged until this broker left their ISR: when it was stopped, or earlier if it lagged."
+const behindInCopy = "with what was acknowledged until this broker left the ISR: when it was stopped, or earlier if it lagged."
 
 const tieredNotice = "Tiered partitions continue with the store's records, which are not compared with this directory. If excluded\n" +
 	"brokers have run on a snapshot, their uploads can replace this broker's records, so copy the directory first."

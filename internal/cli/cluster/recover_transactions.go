@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/coordinator/coordruntime"
 	"holdfast/internal/coordinator/txn"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 )
@@ -92,9 +93,11 @@ func (v *plannedTransactions) text() string {
 		return ""
 	}
 	var b strings.Builder
-	v.list(&b, "nobody", "are decided, and end by themselves")
-	v.list(&b, "producer", "are open, and hold readers back until their producers or their timeouts end them")
-	v.list(&b, "operator", "may be in doubt, and hold readers back until `holdfast txn resolve`")
+	v.list(&b, "nobody", "is decided, and ends by itself", "are decided, and end by themselves")
+	v.list(&b, "producer", "is open, and holds readers back until its producer or its timeout ends it",
+		"are open, and hold readers back until their producers or their timeouts end them")
+	v.list(&b, "operator", "may be in doubt, and holds readers back until `holdfast txn resolve`",
+		"may be in doubt, and hold readers back until `holdfast txn resolve`")
 	if len(v.Unread) > 0 {
 		fmt.Fprintf(&b, "\nSome transactions cannot be listed: %s\n", display.Clean(healthcheck.ListNames(v.Unread)))
 	}
@@ -111,10 +114,10 @@ func (v *plannedTransactions) text() string {
 	return b.String()
 }
 
-func (v *plannedTransactions) list(b *strings.Builder, waitsFor, heading string) {
+func (v *plannedTransactions) list(b *strings.Builder, waitsFor, one, many string) {
 	some := slices.DeleteFunc(slices.Clone(v.Unfinished), func(t plannedTransaction) bool { return t.WaitsFor != waitsFor })
 	if len(some) > 0 {
-		fmt.Fprintf(b, "\n%d transactions %s:\n", len(some), heading)
+		fmt.Fprintf(b, "\n%s:\n", units.PluralAs(len(some), "transaction "+one, "transactions "+many))
 	}
 	for _, t := range some[:min(len(some), listedMost)] {
 		fmt.Fprintf(b, "  %.200s (%s) in %s\n", display.Clean(t.ID), t.State, display.Clean(healthcheck.ListNames(t.Partitions)))

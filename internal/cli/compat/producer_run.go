@@ -17,6 +17,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/produce"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -72,7 +73,8 @@ func (p *producerRun) run(ctx context.Context) error {
 	flushErr := p.flush(ctx)
 	if acknowledged, _, first := p.tally.read(); acknowledged < p.sent {
 		why := cmp.Or(first, flushErr, errors.New("the client has refused them"))
-		err = errors.Join(err, fmt.Errorf("%d of %d records were not acknowledged: %w", p.sent-acknowledged, p.sent, why))
+		err = errors.Join(err,
+			fmt.Errorf("%d of %s not acknowledged: %w", p.sent-acknowledged, units.PluralAs(p.sent, "record was", "records were"), why))
 	}
 	return err
 }

@@ -198,7 +198,7 @@ func TestProducer_FailsUnlessEverythingIsAcknowledged(t *testing.T) {
 	s.run("kafka-console-consumer $B --topic small --from-beginning --max-messages 1003").prints(many + "after\nbefore\nlast\n")
 
 	s.run("kafka-topics $B --create --topic keyed --config cleanup.policy=compact").ends(0)
-	s.typing("no key\n").run("kafka-console-producer $B --topic keyed").ends(1, "1 of 1 records were not acknowledged")
+	s.typing("no key\n").run("kafka-console-producer $B --topic keyed").ends(1, "1 of 1 record was not acknowledged")
 }
 
 func TestConsumer_CommitsOnlyWhatItHasWrittenOut(t *testing.T) {

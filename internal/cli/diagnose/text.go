@@ -46,7 +46,7 @@ func text(report *risk.Report, whole, withCodes bool) string {
 	findings := append(r.Summary(), r.AllAdvice()...)
 	for i, f := range findings {
 		if i == findingsShown && !whole {
-			fmt.Fprintf(&out, "\nand %d more findings; -O wide shows all\n", len(findings)-i)
+			fmt.Fprintf(&out, "\nand %s; -O wide shows all\n", units.Plural(len(findings)-i, "more finding"))
 			break
 		}
 		writeFinding(&out, f, whole)
@@ -102,7 +102,7 @@ func writeTable(out *strings.Builder, topics []risk.TopicReport) {
 	}
 	out.WriteString("\n" + command.GridText([]any{"TOPIC", "VERDICT", "A RECORD IS LOST IF", "WRITES STOP IF"}, rows))
 	if more := len(topics) - len(rows); more > 0 {
-		fmt.Fprintf(out, "and %d more topics, none of them worse; -O wide shows all\n", more)
+		fmt.Fprintf(out, "and %s, none of them worse; -O wide shows all\n", units.Plural(more, "more topic"))
 	}
 }
 
@@ -160,7 +160,7 @@ func writeFinding(out *strings.Builder, f risk.SharedFinding, whole bool) {
 	fixes := slices.CompactFunc(slices.Clone(f.Fixes), slices.Equal)
 	for i, commands := range fixes {
 		if i == fixesShown && !whole {
-			say(fmt.Sprintf("and likewise for %d more topics; -O wide shows all", len(fixes)-i))
+			say(fmt.Sprintf("and likewise for %s; -O wide shows all", units.Plural(len(fixes)-i, "more topic")))
 			break
 		}
 		for _, line := range commands {

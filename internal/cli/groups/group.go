@@ -456,7 +456,7 @@ func (a *app) showGroupDeletion(ctx context.Context, p plan.GroupsDeletion) (lis
 		}
 		offsets += d.Offsets
 		state := strings.ToLower(a.stateOf(ctx, d.DescribedGroup))
-		detail := fmt.Sprintf("%s, %d members, %d committed offsets", state, len(d.Members), d.Offsets)
+		detail := fmt.Sprintf("%s, %s, %s", state, units.Plural(len(d.Members), "member"), units.Plural(d.Offsets, "committed offset"))
 		if d.IsShare {
 			detail = fmt.Sprintf("share group, %s, %s, state in %s, unfinished: %s",
 				state, units.Plural(len(d.Members), "member"), units.Plural(d.Offsets, "partition"), recordsText(d.Unfinished))

@@ -227,7 +227,7 @@ func progressText(l mirrorstatus.Link) string {
 	case l.State == mirrorstatus.Promoted, l.State == mirrorstatus.CaughtUp:
 		return string(l.State)
 	}
-	text := fmt.Sprintf("%s, %s offsets behind", l.State, lagText(l.Totals))
+	text := fmt.Sprintf("%s, %s %s behind", l.State, lagText(l.Totals), units.Noun(l.Lag, "offset"))
 	if !l.KnowsLag() && l.Lag == 0 {
 		text = fmt.Sprintf("%s, and it is not known how far behind", l.State)
 	}

@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/recordjson"
 	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/platform/units"
 )
 
 // recordDecoder decodes the keys and values of one run of consume.
@@ -84,7 +85,8 @@ func (d *recordDecoder) close() {
 		d.registry.Close()
 	}
 	if d.undecoded > len(d.warned) {
-		d.app.Talk("warning: %d keys and values did not decode, and were printed as bytes; -f jsonl has the reason of each", d.undecoded)
+		d.app.Talk("warning: %s printed as bytes; -f jsonl has the reason of each",
+			units.PluralAs(d.undecoded, "key or value did not decode, and was", "keys and values did not decode, and were"))
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 // ledger keeps input in a file until it is acknowledged.
@@ -98,7 +99,8 @@ func headerOf(o inputOptions) stateHeader {
 // never overwritten.
 func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
 	if st, err := os.Stat(path); err == nil && st.Size() > 0 {
-		return nil, failure.WithFix(fmt.Errorf("--unacked-file %s: it still holds %d bytes of unacknowledged input from an earlier run", path, st.Size()),
+		return nil, failure.WithFix(fmt.Errorf("--unacked-file %s: it still holds %s of unacknowledged input from an earlier run",
+			path, units.Plural(st.Size(), "byte")),
 			"Send them with `%s`, or choose another file.", shell.Holdfast("produce").With("--resume", path))
 	}
 	l, err := openLedger(path, c)

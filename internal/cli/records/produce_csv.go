@@ -122,7 +122,8 @@ func (p *csvParser) record() (*kgo.Record, error) {
 		row = row[:len(row)-1]
 	}
 	if len(row) != len(p.header) {
-		return nil, fmt.Errorf("this row has %d columns, but the first row names %d (%s)", len(row), len(p.header), display.Clean(strings.Join(p.header, ", ")))
+		return nil, fmt.Errorf("this row has %s, but the first row names %d (%s)",
+			units.Plural(len(row), "column"), len(p.header), display.Clean(strings.Join(p.header, ", ")))
 	}
 	if p.unsure && strings.ContainsAny(row[0], strings.TrimPrefix(command.CsvCommas, ",")) {
 		p.unsure = false

@@ -77,7 +77,8 @@ func (a *app) transferCommand(cmd *cobra.Command, run func(*transfer, context.Co
 
 func (t *transfer) leaveOut(hidden int, obstacles ...[]schema.Obstacle) {
 	if t.Left = nil; hidden > 0 {
-		t.Left = append(t.Left, fmt.Sprintf("%d subjects or ids were hidden from the login that read them", hidden))
+		t.Left = append(t.Left,
+			fmt.Sprintf("%s hidden from the login that read them", units.PluralAs(hidden, "subject or id was", "subjects or ids were")))
 	}
 	for _, o := range slices.Concat(obstacles...) {
 		t.Left = append(t.Left, o.Text)

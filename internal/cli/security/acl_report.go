@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -63,10 +64,11 @@ func (a *App) printAccessReport(r accessadmin.AccessReport) error {
 		a.Talk("warning: what broker %d has seen is unknown: %s", id, display.Clean(why))
 	}
 	if r.Lost > 0 {
-		a.Talk("warning: %d refusals are not listed: let in who is, and look again", r.Lost)
+		a.Talk("warning: %s not listed: let in who is, and look again", units.PluralAs(r.Lost, "refusal is", "refusals are"))
 	}
 	if r.ThroughGroupsLost > 0 {
-		a.Talk("warning: %d accesses through groups are not listed, because the brokers had no room for them", r.ThroughGroupsLost)
+		a.Talk("warning: %s not listed, because the brokers had no room for them",
+			units.PluralAs(r.ThroughGroupsLost, "access through groups is", "accesses through groups are"))
 	}
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
 		if err := a.printRefusals(r); err != nil {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/sim"
 )
 
@@ -91,7 +92,8 @@ func (a *app) simulate(ctx context.Context, f *simFlags) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.Streams.Err, "seed %d, %d worlds of %d events, version %s\n", f.seed, f.seeds, f.steps, a.Version)
+	fmt.Fprintf(a.Streams.Err, "seed %d, %s of %s, version %s\n",
+		f.seed, units.Plural(f.seeds, "world"), units.Plural(f.steps, "event"), a.Version)
 	began := clock.Real{}.Now()
 	o := sim.Options{Seed: f.seed, Steps: f.steps, Faults: f.faults, Planted: f.planted}
 	if f.trace {
@@ -113,7 +115,7 @@ func (a *app) simulate(ctx context.Context, f *simFlags) error {
 	case len(view.Findings) > 0:
 		return command.Exit(command.ExitBad)
 	case uint64(total.Worlds) < f.seeds:
-		fmt.Fprintf(a.Streams.Err, "interrupted after %d worlds of %d\n", total.Worlds, f.seeds)
+		fmt.Fprintf(a.Streams.Err, "interrupted after %s of %d\n", units.Plural(total.Worlds, "world"), f.seeds)
 		return command.Exit(command.ExitUnknown)
 	}
 	return nil

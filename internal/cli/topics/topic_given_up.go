@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/report"
 	"holdfast/internal/storage/log"
 )
@@ -12,7 +13,7 @@ import (
 // givenUpTexts says what was given up, the last decisions of many.
 func givenUpTexts(list []report.GivenUp) (texts []string) {
 	if more := len(list) - display.SomeShown; more > 0 {
-		texts, list = append(texts, fmt.Sprintf("records were given up in %d other places", more)), list[more:]
+		texts, list = append(texts, "records were given up in "+units.Plural(more, "other place")), list[more:]
 	}
 	for _, g := range list {
 		verb := "were"

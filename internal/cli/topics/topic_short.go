@@ -44,7 +44,7 @@ func (a *App) printShort(t DescribedTopic) error {
 		text += "; all in sync"
 	}
 	if more := len(trouble) - display.SomeShown; more > 0 {
-		trouble = append(trouble[:display.SomeShown], fmt.Sprintf("and %d more partitions", more))
+		trouble = append(trouble[:display.SomeShown], "and "+units.Plural(more, "more partition"))
 	}
 	for _, c := range t.Configs {
 		if c.Source == "dynamic_topic" {

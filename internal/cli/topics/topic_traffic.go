@@ -332,7 +332,7 @@ func (t traffic) lines() string {
 			fmt.Fprintf(&text, "                     %d with acks=%s from client id %q\n", c.Batches, c.Acks, c.ClientID)
 		}
 		if more := len(t.Weak.Clients) - weakShown; more > 0 {
-			fmt.Fprintf(&text, "                     and %d more client ids\n", more)
+			fmt.Fprintf(&text, "                     and %s\n", units.Plural(more, "more client id"))
 		}
 	}
 	switch {

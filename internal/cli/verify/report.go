@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/verifier"
 )
 
@@ -74,7 +75,8 @@ func verdictText(v verifier.Verdict, wide bool) string {
 func headline(v verifier.Verdict) string {
 	switch {
 	case v.Lost > 0:
-		return fmt.Sprintf("LOST: %d of %d acknowledged records are gone", v.Lost, v.Acknowledged)
+		return fmt.Sprintf("LOST: %d of %s gone",
+			v.Lost, units.PluralAs(v.Acknowledged, "acknowledged record is", "acknowledged records are"))
 	case v.Result == verifier.Broken:
 		return "BROKEN: the log is not what writers and readers were told"
 	case v.Result == verifier.Undecided:
@@ -104,7 +106,7 @@ func offsetsText(ranges []verifier.Range, wide bool) string {
 	}
 	text := command.GridText([]any{"RECORDS", "PARTITION", "OFFSETS"}, rows)
 	if left := len(ranges) - len(rows); left > 0 {
-		text += fmt.Sprintf("and %d more rows, which -O wide shows\n", left)
+		text += fmt.Sprintf("and %s, which -O wide shows\n", units.Plural(left, "more row"))
 	}
 	return text
 }

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/ackfile"
 	"holdfast/internal/trial/verifier"
 )
@@ -113,7 +114,7 @@ func (a *app) announce(topic kadm.TopicDetail, file string) {
 	if a.duration > 0 {
 		until = "for " + a.duration.String()
 	}
-	a.Talk("writing %d records a second to %s on %s, %s", a.rate, display.Clean(topic.Topic), a.Target, until)
+	a.Talk("writing %s a second to %s on %s, %s", units.Plural(a.rate, "record"), display.Clean(topic.Topic), a.Target, until)
 	a.Talk("partitions: %d, replicas of each: %d; acknowledgements go to %s", len(topic.Partitions), topic.Partitions.NumReplicas(), file)
 }
 

@@ -3,6 +3,7 @@ package controller
 import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -86,9 +87,10 @@ func (d *decision) checkMore(t *meta.Topic, m *MorePartitions, factor int) *Erro
 	have := len(t.Partitions)
 	switch {
 	case m.Count == have:
-		return refuse(kafka.ErrInvalidPartitions, "topic %s already has %d partitions", t.Name, have)
+		return refuse(kafka.ErrInvalidPartitions, "topic %s already has %s", t.Name, units.Plural(have, "partition"))
 	case m.Count < have:
-		return refuse(kafka.ErrInvalidPartitions, "topic %s has %d partitions; their number cannot be lowered to %d", t.Name, have, m.Count)
+		return refuse(kafka.ErrInvalidPartitions, "topic %s has %s; their number cannot be lowered to %d",
+			t.Name, units.Plural(have, "partition"), m.Count)
 	case m.Count > config.PartitionsMax:
 		return refuse(kafka.ErrInvalidPartitions, "%d partitions, at most %d", m.Count, config.PartitionsMax)
 	}
@@ -102,14 +104,16 @@ func (d *decision) checkMore(t *meta.Topic, m *MorePartitions, factor int) *Erro
 		return nil
 	}
 	if len(m.Assignments) != m.Count-have {
-		return refuse(kafka.ErrInvalidReplicaAssignment, "%d assignments for %d new partitions", len(m.Assignments), m.Count-have)
+		return refuse(kafka.ErrInvalidReplicaAssignment, "%s for %s",
+			units.Plural(len(m.Assignments), "assignment"), units.Plural(m.Count-have, "new partition"))
 	}
 	for _, replicas := range m.Assignments {
 		if err := d.checkAssignment(replicas); err != nil {
 			return err
 		}
 		if len(replicas) != factor {
-			return refuse(kafka.ErrInvalidReplicaAssignment, "an assignment of %d replicas in a topic of %d", len(replicas), factor)
+			return refuse(kafka.ErrInvalidReplicaAssignment, "an assignment of %s in a topic of %d",
+				units.Plural(len(replicas), "replica"), factor)
 		}
 	}
 	return nil

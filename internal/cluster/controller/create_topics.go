@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -264,7 +265,8 @@ func (d *decision) manualPlan(t *NewTopic) (plan, *Error) {
 			return p, err
 		}
 		if len(a.Brokers) != p.factor {
-			return p, refuse(kafka.ErrInvalidReplicaAssignment, "partition %d has %d replicas and partition 0 has %d", i, len(a.Brokers), p.factor)
+			return p, refuse(kafka.ErrInvalidReplicaAssignment, "partition %d has %s and partition 0 has %d",
+				i, units.Plural(len(a.Brokers), "replica"), p.factor)
 		}
 	}
 	return p, nil

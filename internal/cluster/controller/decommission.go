@@ -93,9 +93,10 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 	for _, b := range slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool { return !goes(b.ID) }) {
 		for t, p := range image.Hosted(b.ID) {
 			if target := p.Target(); len(target) > staying && slices.ContainsFunc(target, goes) {
-				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %s would stay: keep more brokers, "+
+				return refuse(kafka.ErrPolicyViolation, "%s has %s, and only %s would stay: keep more brokers, "+
 					"or add one first%s",
-					describeTopic(t), len(target), units.Plural(staying, "broker"), c.alternativeHint(image, t, staying))
+					describeTopic(t), units.Plural(len(target), "replica"), units.Plural(staying, "broker"),
+					c.alternativeHint(image, t, staying))
 			}
 		}
 	}
@@ -146,10 +147,10 @@ func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 	switch {
 	case deleted > 0:
 		return refuse(kafka.ErrPolicyViolation,
-			"broker %d has replicas of %d partitions, %d of them of deleted topics: `%s` reassigns them all",
-			id, all, deleted, shell.Holdfast("cluster decommission", fmt.Sprint(id)))
+			"broker %d has replicas of %s, %d of them of deleted topics: `%s` reassigns them all",
+			id, units.Plural(all, "partition"), deleted, shell.Holdfast("cluster decommission", fmt.Sprint(id)))
 	case all > 0:
-		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %d partitions: reassign them first", id, all)
+		return refuse(kafka.ErrPolicyViolation, "broker %d has replicas of %s: reassign them first", id, units.Plural(all, "partition"))
 	}
 	return nil
 }

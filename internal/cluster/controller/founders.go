@@ -2,6 +2,7 @@ package controller
 
 import (
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -39,7 +40,8 @@ func (d *decision) giveUp(id kafka.BrokerID) *Error {
 			err = settings.CheckReplication(len(rest))
 		}
 		if err != nil {
-			refusal = refuse(kafka.ErrPolicyViolation, "topic %s would have %d replicas without broker %d: %v", t.Name, len(rest), id, err)
+			refusal = refuse(kafka.ErrPolicyViolation, "topic %s would have %s without broker %d: %v",
+				t.Name, units.Plural(len(rest), "replica"), id, err)
 			return
 		}
 		x := d.transition(t, p)

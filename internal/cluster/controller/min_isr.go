@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -34,8 +35,8 @@ func checkTopicReplication(t *meta.Topic, settings config.Topic) *Error {
 // warnOfMinISR tells an operator when a promise is weaker than it looks, or a restart stops writes.
 func warnOfMinISR(settings config.Topic, factor int) string {
 	if settings.MinISRBounded && settings.MinISR > factor {
-		bounded := fmt.Sprintf("%s=%d is the default, but a topic with %d replicas cannot have that many in sync: %d is used instead",
-			minISRKey, settings.MinISR, factor, factor)
+		bounded := fmt.Sprintf("%s=%d is the default, but a topic with %s cannot have that many in sync: %d is used instead",
+			minISRKey, settings.MinISR, units.Plural(factor, "replica"), factor)
 		return strings.TrimSuffix(bounded+"; "+config.MinISRWarning(factor, factor, "writes"), "; ")
 	}
 	if factor > 1 && settings.EffectiveMinISR(factor) == 1 {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -67,7 +68,7 @@ func (d *decision) reassign(t *meta.Topic, p meta.Partition, target []kafka.Brok
 	settings, err := d.topicSettings(t)
 	switch {
 	case keepFactor && len(target) != len(before):
-		return refuse(kafka.ErrInvalidReplicationFactor, "%d replicas for a partition of %d", len(target), len(before))
+		return refuse(kafka.ErrInvalidReplicationFactor, "%s for a partition of %d", units.Plural(len(target), "replica"), len(before))
 	case err != nil:
 		return refuse(kafka.ErrInvalidConfig, "%v", err)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -87,7 +88,8 @@ func (d *decision) recoverPartition(t *meta.Topic, p meta.Partition, reports []*
 		counted = append(counted, r)
 	}
 	if need := p.ReportsNeeded(); len(counted) < need {
-		text := fmt.Sprintf("%d of %d replicas have reported and %d must, because min ISR was as low as %d", len(counted), len(p.Replicas), need, p.LowestMinISR)
+		text := fmt.Sprintf("%d of %s reported and %d must, because min ISR was as low as %d",
+			len(counted), units.PluralAs(len(p.Replicas), "replica has", "replicas have"), need, p.LowestMinISR)
 		return refuse(kafka.ErrEligibleLeadersNotAvailable, "%s", strings.Join(append([]string{text}, out...), "; "))
 	}
 	x.become(slices.MaxFunc(counted, compareLogs).Broker) // the first of equal ones

@@ -18,7 +18,7 @@ var (
 		Meaning: "A backup file is missing or corrupt.",
 		Remedy:  "Put it back, choose another restore point, or end the restore with `archive finish N`."})
 	TierAwaitsPoint = backups.declare(Kind{Code: "tier-awaits-point", Severity: Problem,
-		Cause: "awaits-point", Lines: []string{"tiered partitions serve no clients until the newest restore point is attached"},
+		Cause: "awaits-point", Lines: []string{"... no clients until the newest restore point is attached"},
 		Meaning: "After `cluster recover`, the controller cannot read [which records were evicted](tiering.md#after-cluster-recover).",
 		Remedy:  "Fix the store, or go on without that point by setting `remote.storage.enable=false`."})
 	AttachedPointExpired = backups.declare(Kind{Code: "attached-point-expired", Severity: Problem,
@@ -30,7 +30,7 @@ var (
 		Meaning: "The controller cannot read their restore point.",
 		Remedy:  "[Fix the store](stores.md#when-the-store-fails)."})
 	TierAttached = backups.declare(Kind{Code: "tier-attached", Severity: Warning,
-		Cause: "attached", Lines: []string{"tiered partitions read old records from an archive that this cluster does not own"},
+		Cause: "attached", Lines: []string{"... old records from an archive that this cluster does not own"},
 		Meaning: "After a restore or recovery, these partitions neither evict nor delete records.",
 		Remedy:  "If the cluster that owns the archive is gone for good, run `archive claim`."})
 	RestorePointExpired = backups.declare(Kind{Code: "restore-point-expired", Severity: Problem, Lines: []string{"has expired meanwhile"},

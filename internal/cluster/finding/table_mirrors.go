@@ -67,7 +67,7 @@ var (
 		Meaning: "Records were deleted [before they were copied or checked](mirrors.md#what-a-mirror-has-lost).",
 		Remedy:  "`mirror accept` clears the warning."})
 	LateWrites = mirrors.declare(Kind{Code: "late-writes", Severity: Warning,
-		Lines:   []string{"the source has ... offsets beyond the promotion"},
+		Lines:   []string{"the source has ... beyond the promotion"},
 		Meaning: "A producer still writes to the source.",
 		Remedy:  "Point it at this cluster, and run `mirror save` before `mirror remove`."})
 	PromotionUncompared = mirrors.declare(Kind{Code: "promotion-uncompared", Severity: Passing, Others: []Severity{Warning},

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -23,8 +24,9 @@ func FewerReplicas(image *meta.Image) (c finding.Finding) {
 	}
 	if short > 0 {
 		c = finding.FewReplicasAfterRecovery.Newf(
-			"%d partitions have fewer replicas than before the cluster was recovered, and get them back as new "+
-				"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says", short)
+			"%s fewer replicas than before the cluster was recovered, and will get them back as new "+
+				"brokers join; until then a write needs only one in-sync broker, whatever min.insync.replicas says",
+			units.PluralAs(short, "partition has", "partitions have"))
 	}
 	return c
 }

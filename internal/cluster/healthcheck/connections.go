@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/platform/units"
 )
 
 // connectionsWarnPercent is how much of a connection limit must be in use for a warning.
@@ -41,17 +42,18 @@ func Connections(u ConnectionUse) (c finding.Finding) {
 	switch {
 	case u.Open >= u.Limit:
 		c = finding.ConnectionLimit.Newf(
-			"new clients are refused: %d connections are open, and %s. Replication and connected clients go on",
-			u.Open, limit)
+			"new clients are refused: %s open, and %s. Replication and connected clients go on",
+			units.PluralAs(u.Open, "connection is", "connections are"), limit)
 	case u.OfOneAddress >= u.AddressLimit:
 		c = finding.ManyConnections.Newf(
-			"new clients from one address are refused: it has %d connections, and max.connections.per.ip is %d",
-			u.OfOneAddress, u.AddressLimit)
+			"new clients from one address are refused: it has %s, and max.connections.per.ip is %d",
+			units.Plural(u.OfOneAddress, "connection"), u.AddressLimit)
 	case isNear(u.Open, u.Limit):
-		c = finding.ManyConnections.Newf("%d connections are open, and %s. At the limit, new clients are refused", u.Open, limit)
+		c = finding.ManyConnections.Newf("%s open, and %s. At the limit, new clients are refused",
+			units.PluralAs(u.Open, "connection is", "connections are"), limit)
 	case isNear(u.OfOneAddress, u.AddressLimit):
-		c = finding.ManyConnections.Newf("one address has %d connections, and max.connections.per.ip is %d. At the limit, its new clients "+
-			"are refused", u.OfOneAddress, u.AddressLimit)
+		c = finding.ManyConnections.Newf("one address has %s, and max.connections.per.ip is %d. At the limit, its new clients "+
+			"are refused", units.Plural(u.OfOneAddress, "connection"), u.AddressLimit)
 	default:
 		return c
 	}

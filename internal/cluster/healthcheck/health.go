@@ -199,6 +199,9 @@ func majority(voters int) string {
 	if voters == 0 {
 		return "a majority of the voters is needed"
 	}
+	if voters == 1 {
+		return "the only voter must be up (if its disk is lost for good: `holdfast cluster recover`)"
+	}
 	return fmt.Sprintf("%d of the %d voters must be up and reach each other (if their disks are lost for good: `holdfast cluster recover`)",
 		risk.Majority(voters), voters)
 }

@@ -19,7 +19,8 @@ func LeaderImbalance(ledByOthers, preferred int, topic string, lasted time.Durat
 		why = "auto.leader.rebalance.enable is false"
 	}
 	c = finding.UnevenLeaders.Newf(
-		"for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
-		units.Duration(lasted.Round(time.Minute)), ledByOthers, preferred, why, shell.Holdfast("topic elect", topic))
+		"for %s, others have led %d of the %s this broker. %s; `%s` moves those of a topic",
+		units.Duration(lasted.Round(time.Minute)), ledByOthers,
+		units.PluralAs(preferred, "partition that prefers", "partitions that prefer"), why, shell.Holdfast("topic elect", topic))
 	return c
 }

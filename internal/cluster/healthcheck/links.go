@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/lifecycle/unreachable"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -55,7 +56,8 @@ func (h *Health) links(c *Cluster) {
 		h.add(finding.BrokenLink, "the link between %s is broken: %s; %s", l.Pair(), l, l.Advice())
 	}
 	if more := len(list) - linksShown; more > 0 {
-		h.add(finding.BrokenLink, "%d more links between brokers are broken: the metric holdfast_broker_link_broken has them all", more)
+		h.add(finding.BrokenLink, "%s broken: the metric holdfast_broker_link_broken has them all",
+			units.PluralAs(more, "more link between brokers is", "more links between brokers are"))
 	}
 }
 

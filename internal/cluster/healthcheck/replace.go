@@ -1,10 +1,10 @@
 package healthcheck
 
 import (
-	"fmt"
 	"slices"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -82,7 +82,7 @@ func (f *topicMessages) add(p Partition, text string) {
 func (f topicMessages) lines() (out []string) {
 	for i, x := range f {
 		if i == topicsShown {
-			return append(out, fmt.Sprintf("and %d more topics", len(f)-i))
+			return append(out, "and "+units.Plural(len(f)-i, "more topic"))
 		}
 		out = append(out, partitionMessage(x.topic, x.partitions, x.text))
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -208,7 +209,7 @@ func (j *stopChecker) voters(c *Cluster) {
 	case all-1 < need || len(j.ids) == 1:
 		k.advice = "have three members vote: start more brokers, and see `holdfast cluster controllers`"
 	}
-	j.add(k, "writes and commits would stop: %d of %d controllers would run, and a majority is %d", len(up), all, need)
+	j.add(k, "writes and commits would stop: %d of %s would run, and a majority is %d", len(up), units.Plural(all, "controller"), need)
 }
 
 // updateHeadroom lowers Headroom if needed, for an ISR or quorum that requires `need` of the members `left`. `what`
@@ -283,8 +284,8 @@ func describeOutage(p Partition, left []kafka.BrokerID) string {
 	case risk.Suffices(left, p.MinISR):
 		return "its leader has no contact with the controller, so it is not known which replicas are in sync"
 	}
-	return fmt.Sprintf("writes would be refused: %d of %d replicas would be in sync, min.insync.replicas is %d", len(left),
-		len(p.Replicas), p.MinISR)
+	return fmt.Sprintf("writes would be refused: %d of %s would be in sync, min.insync.replicas is %d", len(left),
+		units.Plural(len(p.Replicas), "replica"), p.MinISR)
 }
 
 // checkRemainingReplicas checks a partition that would stay writable after the stop. It reports if all remaining

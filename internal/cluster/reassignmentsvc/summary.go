@@ -54,13 +54,14 @@ func adviceOnEmptied(id kafka.BrokerID, disk *reassignment.Disk) string {
 	case disk == nil:
 		return fmt.Sprintf("broker %d is decommissioned, but has not said whether its disk is empty", id)
 	case len(disk.OldCopies) > 0:
-		return fmt.Sprintf("broker %d is decommissioned, but keeps %d old copies: let it run, and remove by hand those that its line "+
-			"`old copies` asks for", id, len(disk.OldCopies))
+		return fmt.Sprintf("broker %d is decommissioned, but keeps %s: let it run, and remove by hand those that its line "+
+			"`old copies` asks for", id, units.Plural(len(disk.OldCopies), "old copy"))
 	case disk.RetainedCount() > 0:
-		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %d removed replicas: let it run", id, disk.RetainedCount())
+		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %s: let it run",
+			id, units.Plural(disk.RetainedCount(), "removed replica"))
 	case disk.Strays > 0:
-		return fmt.Sprintf("broker %d is decommissioned: stop it, but keep its disk until you have looked at its %d stray directories",
-			id, disk.Strays)
+		return fmt.Sprintf("broker %d is decommissioned: stop it, but keep its disk until you have looked at its %s",
+			id, units.Plural(disk.Strays, "stray directory"))
 	}
 	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id,
 		clusterCommand("decommission", id))

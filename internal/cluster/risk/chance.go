@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -68,6 +69,6 @@ func (c *Chance) String() string {
 	if c.Losing == 0 {
 		return "No three brokers hold all replicas of a partition"
 	}
-	return fmt.Sprintf("If three brokers lose their disks at once, the chance that records are lost is %.3g %% (%d of %d sets of three)",
-		100*float64(c.Losing)/float64(c.Sets), c.Losing, c.Sets)
+	return fmt.Sprintf("If three brokers lose their disks at once, the chance that records are lost is %.3g %% (%d of %s of three)",
+		100*float64(c.Losing)/float64(c.Sets), c.Losing, units.Plural(c.Sets, "set"))
 }

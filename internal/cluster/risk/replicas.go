@@ -121,7 +121,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
 	factor := len(first.Replicas)
 	switch x.cause {
 	case finding.FewReplicas:
-		f.Why = fmt.Sprintf("each record has only %s", units.Plural(factor, "copy"))
+		f.Why = "each record has only " + units.Plural(factor, "copy")
 		if factor > 1 {
 			f.Why += fmt.Sprintf(", and min.insync.replicas is %d", first.MinISR)
 		}
@@ -130,7 +130,7 @@ func (a *assessment) finding(t *Topic, x weakPartitions) finding.Finding {
 		f.Why = "with min.insync.replicas=1 the last replica in sync acknowledges alone"
 		f.Commands = []string{setMinISR(t.Name, factor)}
 	case finding.HighMinISR:
-		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, factor)
+		f.Why = fmt.Sprintf("min.insync.replicas is %d, and the topic has only %s", first.MinISR, units.Plural(factor, "replica"))
 		f.Commands = []string{setMinISR(t.Name, factor)}
 		if a.floor.MinISR > Majority(factor) { // The floor would refuse that min ISR.
 			f.Commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", first.MinISR+1).String()}

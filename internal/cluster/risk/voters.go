@@ -52,7 +52,7 @@ func (a *assessment) assessVoters(noController bool) {
 	if len(exposed) == 0 || len(a.members) == 1 { // A single-broker cluster already gets a finding for having only one replica.
 		return
 	}
-	rule := fmt.Sprintf("%d of the %d controllers that vote must run", need, len(voters))
+	rule := fmt.Sprintf("%d of the %s must run", need, units.PluralAs(len(voters), "controller that votes", "controllers that vote"))
 	f := describeWorst(exposed)
 	switch {
 	case len(down) > 0:

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/platform/units"
 )
 
 const groupsURL = "/groups"
@@ -207,8 +208,8 @@ func applyReset(r *console.Request, m plan.OffsetReset) error {
 	if len(failed) == len(m.Steps) {
 		return err
 	}
-	return failure.WithFix(err, "%d of the %d partitions were reset. The group's page shows the offset of each.",
-		len(m.Steps)-len(failed), len(m.Steps))
+	return failure.WithFix(err, "%d of the %s reset. The group's page shows the offset of each.",
+		len(m.Steps)-len(failed), units.PluralAs(len(m.Steps), "partition was", "partitions were"))
 }
 
 type groupDeletionPlan struct {

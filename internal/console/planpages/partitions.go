@@ -46,6 +46,6 @@ func proposeGrowth(r *console.Request, f growthForm) (dialog.Proposal, error) {
 	return dialog.Proposal{Plan: t, LossKinds: t.Kinds(), Unknown: g.Unknown, Unchecked: g.Unchecked,
 		Command: shell.Holdfast("topic alter", t.Topic).With("-p", total), Button: "Add the partitions",
 		Destructive: t.IsCompacted || len(t.Skips) > 0, Next: console.TopicURL(t.Topic) + "/partitions",
-		Notice: fmt.Sprintf("Topic %s has %d partitions.", t.Topic, total),
+		Notice: fmt.Sprintf("Topic %s has %s.", t.Topic, units.Plural(total, "partition")),
 		Apply:  func() error { return plan.FirstError(g.Apply(r.Context())) }}, nil
 }

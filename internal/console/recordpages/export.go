@@ -192,7 +192,8 @@ func (x *exporter) noteOmissions(stop string) {
 			x.trailer.Incomplete = append(x.trailer.Incomplete, fmt.Sprintf(format, args...))
 		}
 	}
-	note(x.omitted > 0, "%d more records, batches or partitions are missing.", x.omitted)
+	note(x.omitted > 0, "%s missing.",
+		units.PluralAs(x.omitted, "more record, batch or partition is", "more records, batches or partitions are"))
 	note(!x.IsComplete() && !x.Stuck, "The download was cut after %s.", stop)
 	note(x.Deleted > 0, "%s deleted before the search got there.", units.PluralAs(x.Deleted, "offset was", "offsets were"))
 	note(x.Search.Part() != "", "The search covers only the partitions %s.", x.Search.Part())

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -204,9 +205,9 @@ func (t topic) state() statusLabel {
 	}
 	switch all := len(t.partitions); {
 	case leaderless > 0:
-		return statusLabel{bad, "no leader", fmt.Sprintf("in %d of %d partitions", leaderless, all)}
+		return statusLabel{bad, "no leader", fmt.Sprintf("in %d of %s", leaderless, units.Plural(all, "partition"))}
 	case underReplicated > 0:
-		return statusLabel{warning, "not in sync", fmt.Sprintf("in %d of %d partitions", underReplicated, all)}
+		return statusLabel{warning, "not in sync", fmt.Sprintf("in %d of %s", underReplicated, units.Plural(all, "partition"))}
 	case slices.ContainsFunc(t.partitions, t.liveness.isUnconfirmed):
 		return statusLabel{busy, "unknown", "a broker has not answered in time"}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -132,7 +133,8 @@ func (t *Table) admit(s *Step, q *wire.ShareGroupHeartbeatRequest) (*member, *Re
 	case m == nil && q.MemberEpoch != epochJoin:
 		return nil, refuse(kafka.ErrUnknownMemberID, "the group has no member %s: join again", q.MemberID)
 	case m == nil && len(members) >= s.MaxSize:
-		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the group has %d members, and group.share.max.size allows no more", len(members))
+		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the group has %s, and group.share.max.size allows no more",
+			units.Plural(len(members), "member"))
 	case m == nil:
 		return &member{}, nil
 	case q.MemberEpoch > epochJoin && q.MemberEpoch != m.epoch && q.MemberEpoch != m.previous:

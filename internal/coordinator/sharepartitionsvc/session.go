@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/coordinator/sharegroup"
 	"holdfast/internal/coordinator/sharepartition"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -114,7 +115,7 @@ func (d *Dispatcher) openSession(key sessionKey, c *Connection) (*session, *Refu
 		return nil, refuse(kafka.ErrShareSessionNotFound, "the connection has ended")
 	case len(d.sessions) >= most:
 		return nil, refuse(kafka.ErrShareSessionLimitReached,
-			"this broker has %d share sessions: raise group.share.max.share.sessions, or run fewer workers", most)
+			"this broker has %s: raise group.share.max.share.sessions, or run fewer workers", units.Plural(most, "share session"))
 	}
 	d.lastHolder++
 	s := &session{key: key, holder: d.lastHolder, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*sessionPartition{}, brokers: 1}

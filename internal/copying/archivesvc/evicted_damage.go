@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
@@ -125,7 +126,7 @@ func (s *Service) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision 
 		texts = append(texts, lostText(image, f))
 	}
 	if more := len(lost) - lostNamedMax; more > 0 {
-		texts = append(texts, fmt.Sprintf("the records of %d more objects", more))
+		texts = append(texts, "the records of "+units.Plural(more, "more object"))
 	}
 	text = strings.Join(texts, ", ")
 	caveat := ""

@@ -90,8 +90,8 @@ func (s *Survey) Decide() Report {
 	}
 	logs, leaderless := s.Present()
 	if len(leaderless) > 0 {
-		r.Unknown = append(r.Unknown, fmt.Sprintf("no leader has answered for %d of %d partitions, such as partition %d",
-			len(leaderless), len(logs), leaderless[0]))
+		r.Unknown = append(r.Unknown, fmt.Sprintf("no leader has answered for %d of %s, such as partition %d",
+			len(leaderless), units.Plural(len(logs), "partition"), leaderless[0]))
 	}
 	for _, f := range s.Findings {
 		for _, text := range f.Errors {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/listing"
 )
 
@@ -49,7 +50,8 @@ func (s *Source) Writers(ctx context.Context, topics map[string]int) map[string]
 		}
 		slices.Sort(w.Transactional)
 		if answered[topic] < partitions {
-			w.Error = mirrorsource.Errorf(mirrorsource.Failed, "%s: %d of %d partitions have answered", what, answered[topic], partitions)
+			w.Error = mirrorsource.Errorf(mirrorsource.Failed, "%s: %d of %s answered",
+				what, answered[topic], units.PluralAs(partitions, "partition has", "partitions have"))
 		}
 		all[topic] = w
 	}

@@ -207,7 +207,8 @@ func (r *Round) checkPartition(topic string, id kafka.TopicIDPartition, p mirror
 			false
 	}
 	hasShrunk := p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
-	return mirrorsource.Errorf(mirrorsource.Failed, "%d offsets are left to copy", max(0, end-p.End)), hasShrunk
+	return mirrorsource.Errorf(mirrorsource.Failed, "%s left to copy", units.PluralAs(max(0, end-p.End), "offset is", "offsets are")),
+		hasShrunk
 }
 
 // IsPermanent reports whether a partition with this cause will not catch up by itself, so that waiting for it would

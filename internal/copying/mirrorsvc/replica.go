@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/mirrorrounds"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -94,7 +95,8 @@ func findPartition(c mirrorsource.Cluster, cluster, topic string, id kafka.Topic
 	case err != nil:
 		return t, err
 	case int(index) >= len(t.Partitions):
-		return t, mirrorsource.Errorf(mirrorsource.Missing, "topic %s has only %d partitions at the source", topic, len(t.Partitions))
+		return t, mirrorsource.Errorf(mirrorsource.Missing, "topic %s has only %s at the source",
+			topic, units.Plural(len(t.Partitions), "partition"))
 	case t.Partitions[index].Leader == "":
 		return t, mirrorsource.Errorf(mirrorsource.NoLeader, "the partition has no leader at the source")
 	}

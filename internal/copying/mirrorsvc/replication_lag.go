@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorrounds"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -123,8 +124,8 @@ func unfollowed(image *meta.Image, l meta.Link, v topicSnapshot, matches func(st
 			listed = append(listed, topicNote(name, mirrorsource.Errorf(mirrorcall.DeletedHere, "its copy was deleted here")))
 		case isCopied && len(here.Partitions) < len(there.Partitions):
 			listed = append(listed,
-				topicNote(name, mirrorsource.Errorf(mirrorcall.FirstCopy, "it has %d partitions at the source, and %d here",
-					len(there.Partitions), len(here.Partitions))))
+				topicNote(name, mirrorsource.Errorf(mirrorcall.FirstCopy, "it has %s at the source, and %d here",
+					units.Plural(len(there.Partitions), "partition"), len(here.Partitions))))
 		}
 	}
 	return listed

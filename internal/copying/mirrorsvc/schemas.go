@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/schema"
 )
@@ -128,7 +129,8 @@ func (c *schemaCopier) store(ctx context.Context, there *schemacopy.Snapshot) (p
 		texts[causeOfObstacle(o)] = append(texts[causeOfObstacle(o)], o.Text)
 	}
 	if there.Hidden > 0 && !c.registry.MayHide {
-		texts[mirrorcall.SchemasHidden] = []string{fmt.Sprintf("the source hides %d subjects or ids from the link's user", there.Hidden)}
+		texts[mirrorcall.SchemasHidden] = []string{fmt.Sprintf("the source hides %s from the link's user",
+			units.PluralAs(there.Hidden, "subject or id", "subjects or ids"))}
 	}
 	for _, cause := range []mirrorsource.Cause{mirrorcall.SchemasUnread, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused,
 		mirrorcall.SubjectsDiffer} {

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/mirrorsvc"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -250,8 +251,8 @@ func (s *Service) commitOffsets(ctx context.Context, r *meta.Restore, groups []m
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]
-			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q keeps %d offsets that are higher here, such as %d in %s-%d",
-				m.Group, len(m.Higher), h.Offset, h.Topic, h.Partition)+
+			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q keeps %s higher here, such as %d in %s-%d",
+				m.Group, units.PluralAs(len(m.Higher), "offset that is", "offsets that are"), h.Offset, h.Topic, h.Partition)+
 				". If its consumers began during the restore, at \"latest\", they have skipped the records in between")
 			fallthrough
 		case m.Error == nil:

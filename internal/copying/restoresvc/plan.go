@@ -170,7 +170,8 @@ func (p *restorePlanner) choose(ctx context.Context) error {
 			units.Plural(len(passed), "newer point"), passed[0].Point, passed[0].Error.Text)
 	}
 	if p.Point.Silent > 0 {
-		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)
+		p.warn("%s groups get older offsets, or none", units.PluralAs(p.Point.Silent,
+			"coordinator was silent when the point was made: its", "coordinators were silent when the point was made: their"))
 	}
 	return nil
 }
@@ -285,7 +286,7 @@ func (p *restorePlanner) settingsOf(t *archive.Topic, replicas int, defaults map
 	})
 	if minISR, _ := strconv.Atoi(settings["min.insync.replicas"]); minISR > replicas {
 		delete(settings, "min.insync.replicas")
-		p.warn("topic %s loses its min.insync.replicas=%d, because it gets only %d replicas", t.Name, minISR, replicas)
+		p.warn("topic %s loses its min.insync.replicas=%d, because it gets only %s", t.Name, minISR, units.Plural(replicas, "replica"))
 	}
 	return settings
 }

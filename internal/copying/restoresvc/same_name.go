@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/archivestore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -53,8 +54,9 @@ func (p *restorePlanner) warnOfSameName(ctx context.Context) {
 
 func (p *restorePlanner) addSameName(t archivecall.FoundTopic, what string) {
 	if len(p.SameName) < sameNameWarningsMax {
-		p.warn("the name %s has meant several topics. Point %s of %s has %s of that name with %d offsets; to take that one, use "+
-			"--topic %[1]s --id=%[6]s --point %[2]s", t.Name, t.Point, timeText(t.Finished), what, t.Offsets, kafka.TopicID(t.ID))
+		p.warn("the name %s has meant several topics. Point %s of %s has %s of that name with %s; to take that one, use "+
+			"--topic %[1]s --id=%[6]s --point %[2]s",
+			t.Name, t.Point, timeText(t.Finished), what, units.Plural(t.Offsets, "offset"), kafka.TopicID(t.ID))
 	}
 	if len(p.SameName) < archivecall.ItemsMax {
 		p.SameName = append(p.SameName, t)

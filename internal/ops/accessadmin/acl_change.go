@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
@@ -149,7 +150,7 @@ func CreateACLs(ctx context.Context, cl *kgo.Client, rules []access.Rule) ([]err
 
 func refusalsOf[Answer any](rules []access.Rule, answers []Answer, refusal func(*Answer) error) (list []error, err error) {
 	if len(answers) != len(rules) {
-		return nil, fmt.Errorf("the broker answered for %d of %d ACLs", len(answers), len(rules))
+		return nil, fmt.Errorf("the broker answered for %d of %s", len(answers), units.Plural(len(rules), "ACL"))
 	}
 	for i := range answers {
 		list = append(list, refusal(&answers[i]))

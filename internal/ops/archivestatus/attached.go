@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/storage/objects"
 )
 
@@ -18,7 +19,8 @@ func attachFindings(s archivecall.Status) []finding.Finding {
 	switch {
 	case s.Recovered > 0:
 		f := finding.TierAwaitsPoint.With(finding.Finding{
-			Text: fmt.Sprintf("%d tiered partitions serve no clients until the newest restore point is attached", s.Recovered),
+			Text: fmt.Sprintf("%s no clients until the newest restore point is attached",
+				units.PluralAs(s.Recovered, "tiered partition serves", "tiered partitions serve")),
 			Fix: "The controller tries again by itself. To go on without the records that only that point lists, set " +
 				"remote.storage.enable=false on their topics."})
 		if why != nil {
@@ -37,8 +39,7 @@ func attachFindings(s archivecall.Status) []finding.Finding {
 			Text: "attached records may be unreadable: " + why.Text})}
 	}
 	return []finding.Finding{finding.TierAttached.With(finding.Finding{
-		Text: fmt.Sprintf("%d tiered partitions read old records from an archive that this cluster does not own, "+
-			"and neither evict nor expire records",
-			s.Attached),
+		Text: fmt.Sprintf("%s old records from an archive that this cluster does not own, and can neither evict nor expire records",
+			units.PluralAs(s.Attached, "tiered partition reads", "tiered partitions read")),
 		Fix: "If the archive's owner is gone for good, run `holdfast archive claim`. In a drill, leave the archive alone."})}
 }

@@ -114,7 +114,7 @@ func pointFindings(s archivecall.Status) (all []finding.Finding) {
 			Fix: "Ask again."}))
 	}
 	if s.Lacking > 0 {
-		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
+		text := "the newest restore point lacks the offsets of some groups, or records of " + units.Plural(s.Lacking, "partition")
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + partitionsText(w.Incomplete, w.Newest.Incomplete)
 		}
@@ -203,7 +203,8 @@ func restoreFinding(r archivecall.RestoreStatus) finding.Finding {
 			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))})
 	}
 	return finding.RestoreRunning.With(finding.Finding{Fix: "`holdfast archive status` shows how far it has come.",
-		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)})
+		Text: fmt.Sprintf("%s has copied %d of %s, and its topics take no writes yet",
+			name, r.Copied, units.Plural(r.Partitions, "partition"))})
 }
 
 // ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/listing"
 )
@@ -320,7 +321,7 @@ func (l Link) raiseOffsets(ctx context.Context, migrations []GroupMigration, dry
 	send := func() error {
 		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.MigrateGroups, Commits: batch, DryRun: dryRun})
 		if err == nil && len(a.CommitResults) != len(batch) {
-			err = fmt.Errorf("the broker has answered for %d of %d groups", len(a.CommitResults), len(batch))
+			err = fmt.Errorf("the broker has answered for %d of %s", len(a.CommitResults), units.Plural(len(batch), "group"))
 		}
 		if err != nil {
 			return err

@@ -14,8 +14,8 @@ func (s promotionScope) omissions() (list []Obstacle) {
 		return nil
 	}
 	if s.status.Listed > len(s.status.Omitted) {
-		list = append(list, obstacle(mirrorstatus.LeftOut, "", "the last round has left out %d topics, partitions or groups",
-			s.status.Listed))
+		list = append(list, obstacle(mirrorstatus.LeftOut, "", "the last round has left out %s",
+			units.PluralAs(s.status.Listed, "topic, partition or group", "topics, partitions or groups")))
 	}
 	stored := map[string]bool{}
 	for _, o := range s.status.Omitted {

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -119,7 +120,7 @@ func lagOf(p mirrorcall.Progress, offset kafka.Offset) *mirrorsource.Error {
 	case p.Blocked > 0 && p.End < offset:
 		return mirrorsource.Errorf(mirrorstatus.OpenTransaction, "a transaction at the source is open at offset %d", p.End)
 	case p.End < offset:
-		return mirrorsource.Errorf(Behind, "%d offsets are left to copy", offset-p.End)
+		return mirrorsource.Errorf(Behind, "%s left to copy", units.PluralAs(offset-p.End, "offset is", "offsets are"))
 	}
 	return mirrorsource.Errorf(Behind, "the source has not answered its leader lately")
 }
@@ -177,7 +178,8 @@ func (s promotionScope) topicObstacles(t mirrorcall.Topic, there sourceSnapshot,
 	case settings[mirrorcall.CopyingKey] != "":
 		return []Obstacle{obstacle(Unfinished, t.Name, "a %.20s is still copying into it at the source", settings[mirrorcall.CopyingKey])}
 	case len(original.Partitions) != len(t.Partitions):
-		return []Obstacle{obstacle(Unequal, t.Name, "it has %d partitions at the source, and %d here", len(original.Partitions),
+		return []Obstacle{obstacle(Unequal, t.Name, "it has %s at the source, and %d here",
+			units.Plural(len(original.Partitions), "partition"),
 			len(t.Partitions))}
 	}
 	wanted := config.MirrorSettings(settings, t.Phase == standbyPhase)

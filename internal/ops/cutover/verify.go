@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -172,7 +173,8 @@ func (m *progressMeter) add(partitions, records int) {
 	defer m.mu.Unlock()
 	m.done, m.records = m.done+partitions, m.records+records
 	if now := m.link.Conn.Clock.Now(); now.Sub(m.reportedAt) >= progressEvery {
-		m.link.progressf("comparing: %d of %d partitions are done, %d records were read", m.done, m.partitions, m.records)
+		m.link.progressf("comparing: %d of %s done, %s read", m.done, units.PluralAs(m.partitions, "partition is", "partitions are"),
+			units.PluralAs(m.records, "record was", "records were"))
 		m.reportedAt = now
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/ops/decode/jsonout"
 	"holdfast/internal/ops/decode/protobuf"
+	"holdfast/internal/platform/units"
 )
 
 // FixedType is a type that the user specifies for keys or values that do not identify their own schema. The zero
@@ -62,7 +63,7 @@ func (number) format() Format { return Number }
 
 func (n number) write(w *jsonout.Writer, f frame) string {
 	if len(f.payload) != n.size {
-		w.Fail(fmt.Errorf("it has %d bytes, and the type %s has %d", len(f.payload), n.name, n.size))
+		w.Fail(fmt.Errorf("it has %s, and the type %s has %d", units.Plural(len(f.payload), "byte"), n.name, n.size))
 		return ""
 	}
 	bits := int64(int8(f.payload[0]))

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/platform/units"
 )
 
 const (
@@ -102,7 +103,7 @@ func (c *recordCopier) check(ctx context.Context) error {
 	if !isDue {
 		return nil
 	}
-	c.progress(fmt.Sprintf("%d of %d records are written", c.written.Load(), c.due))
+	c.progress(fmt.Sprintf("%d of %s written", c.written.Load(), units.PluralAs(c.due, "record is", "records are")))
 	if status, err := c.Link.Status(ctx); err == nil {
 		return checkAttempts(status, c.plan.snapshot.topics)
 	}

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/mirrorclient"
 	"holdfast/internal/copying/mirrorsource"
 	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -44,7 +45,8 @@ func (w Failback) failBackSchemas(ctx context.Context, p *Plan, isDry bool) (out
 		return out, fmt.Errorf("read the schemas here: %w", err)
 	}
 	if here.Hidden > 0 {
-		out.Left = append(out.Left, fmt.Sprintf("%d subjects or ids here are hidden from this login, and do not go back", here.Hidden))
+		out.Left = append(out.Left, fmt.Sprintf("%s not go back", units.PluralAs(here.Hidden,
+			"subject or id here is hidden from this login, and does", "subjects or ids here are hidden from this login, and do")))
 	}
 	if len(here.Schemas)+len(here.Subjects) == 0 {
 		return out, nil

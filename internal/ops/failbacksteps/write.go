@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/sharesettings"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -159,7 +160,7 @@ func (s clusterClient) commitOffsets(ctx context.Context, group, member string, 
 		}
 	}
 	if code == 0 && answered < len(due) {
-		return fmt.Errorf("the answer has %d of %d partitions", answered, len(due))
+		return fmt.Errorf("the answer has %d of %s", answered, units.Plural(len(due), "partition"))
 	}
 	return kerr.ErrorForCode(code)
 }
@@ -186,7 +187,7 @@ func (s clusterClient) commitStarts(ctx context.Context, group string, due []fai
 		}
 	}
 	if code == 0 && answered < len(due) {
-		return fmt.Errorf("the answer has %d of %d partitions", answered, len(due))
+		return fmt.Errorf("the answer has %d of %s", answered, units.Plural(len(due), "partition"))
 	}
 	return kerr.ErrorForCode(code)
 }

@@ -161,8 +161,9 @@ func promotedFindings(s mirrorcall.Status) (found []occurrence) {
 	}
 	for _, x := range s.Controller.Late {
 		found = append(found, occurrence{kind: finding.LateWrites, cause: LateWrites, topic: x.Topic, fix: advice,
-			resource:  fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
-			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Controller.LateOffsets)})
+			resource: fmt.Sprintf("%s from offset %d", resourceOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
+			predicate: fmt.Sprintf("the source has %s beyond the promotion, which this cluster lacks",
+				units.Plural(s.Controller.LateOffsets, "offset"))})
 	}
 	return append(found, uncomparedFindings(s.Controller)...)
 }

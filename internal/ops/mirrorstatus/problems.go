@@ -181,7 +181,8 @@ func controllerFindings(s mirrorcall.Status, known []occurrence) (found []occurr
 	// controller changed.
 	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) {
 		found = append(found, occurrence{kind: finding.MirrorLeftOut, cause: LeftOut,
-			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
+			predicate: fmt.Sprintf("the last round has left out %s",
+				units.PluralAs(s.Listed, "topic, partition or group", "topics, partitions or groups"))})
 	}
 	return found
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -145,10 +146,12 @@ func (c *idCounter) read(ctx context.Context, l scan.Leaders, partitions []int32
 		}
 	}
 	if c.surplus > 0 {
-		c.addUnchecked("%d keys or values have other ids than the first %d", c.surplus, IDsMax)
+		c.addUnchecked("%s than the first %d",
+			units.PluralAs(c.surplus, "key or value has another id", "keys or values have other ids"), IDsMax)
 	}
 	if c.malformed > 0 {
-		c.addUnchecked("%d headers that should hold a schema id are malformed", c.malformed)
+		c.addUnchecked("%s malformed",
+			units.PluralAs(c.malformed, "header that should hold a schema id is", "headers that should hold a schema id are"))
 	}
 }
 

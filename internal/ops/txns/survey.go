@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/listing"
 	"holdfast/internal/security/access"
@@ -58,7 +59,7 @@ func (f *Findings) Lacks() []string {
 	if f.hidden == 0 {
 		return f.Missing
 	}
-	return append(slices.Clip(f.Missing), fmt.Sprintf("the brokers have left out the %d youngest entries", f.hidden))
+	return append(slices.Clip(f.Missing), "the brokers have left out the "+units.Plural(f.hidden, "youngest entry"))
 }
 
 // Survey returns the cluster's unfinished transactions.

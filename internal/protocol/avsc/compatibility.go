@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -156,7 +157,8 @@ func (r *resolver) compareDefinitions(reader, writer *Type) {
 	case reader.Kind == Enum:
 		r.compareSymbols(reader, writer)
 	case reader.Size != writer.Size:
-		r.notef(sizeMismatch, "the writer's fixed has %d bytes, and the reader's has %d: keep the size", writer.Size, reader.Size)
+		r.notef(sizeMismatch, "the writer's fixed has %s, and the reader's has %d: keep the size",
+			units.Plural(writer.Size, "byte"), reader.Size)
 	}
 }
 

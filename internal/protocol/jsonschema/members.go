@@ -1,6 +1,10 @@
 package jsonschema
 
-import "slices"
+import (
+	"slices"
+
+	"holdfast/internal/platform/units"
+)
 
 func (c *checker) acceptsArray(r *node, v variant) (found findings) {
 	longest := v.bounds()[upper]
@@ -15,7 +19,8 @@ func (c *checker) acceptsArray(r *node, v variant) (found findings) {
 	for at := 0; at <= last && !hasAtMost(at) && c.spend(len(v.parts)); at++ {
 		problems := c.covers(r.item(at), v.collect(func(w *node) *node { return w.item(at) })...)
 		if problems != nil && r.item(at).isNothing() {
-			return found.and(find(boundNarrowed, r, "the reader takes at most %d items, and the writer allows more", at))
+			return found.and(find(boundNarrowed, r, "the reader takes at most %d "+units.Noun(at, "item")+", and the writer allows more",
+				at))
 		}
 		found = found.and(problems)
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -88,7 +89,7 @@ func (a *API) quorumState(d quorum.Description, out *wire.DescribeQuorumResponse
 	if d.Leader != a.o.Self {
 		why := fmt.Sprintf("node %d leads the quorum", d.Leader)
 		if d.Leader == kafka.NoBroker {
-			why = fmt.Sprintf("the quorum has no leader: a majority of its %d voters must be running", len(d.Voters))
+			why = fmt.Sprintf("the quorum has no leader: a majority of its %s must be running", units.Plural(len(d.Voters), "voter"))
 		}
 		out.ErrorCode, out.ErrorMessage = int16(kafka.ErrNotController), &why
 		return

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 )
@@ -66,7 +67,7 @@ func ForCommand(command controller.Command, reply *controller.Reply, failed kafk
 			add(audit.Cluster, "elect", partitionName(x.Topic, x.Partition), "", partitionCode(reply, i))
 		}
 		if failed != kafka.ErrNone {
-			add(audit.Cluster, "elect", "", fmt.Sprintf("%d partitions", len(c.Partitions)), failed)
+			add(audit.Cluster, "elect", "", units.Plural(len(c.Partitions), "partition"), failed)
 		}
 	case controller.ForceRecovery:
 		if !c.ValidateOnly {

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 )
@@ -27,7 +28,7 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 		}
 		add(audit.Cluster, "alter", "link "+c.Link, detail, kafka.ErrNone)
 	case controller.SettleRanges:
-		add(audit.Cluster, "accept", "losses of mirrors", fmt.Sprintf("%d ranges", len(c.Ranges)), kafka.ErrNone)
+		add(audit.Cluster, "accept", "losses of mirrors", units.Plural(len(c.Ranges), "range"), kafka.ErrNone)
 	case controller.RemoveLink:
 		add(audit.Cluster, "delete", "link "+c.Link, "", kafka.ErrNone)
 	case controller.AdvanceFailback:
@@ -50,14 +51,15 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 func ForMirrorCall(call mirrorcall.Call, answer mirrorcall.Reply) (list []audit.Change) {
 	if call.Kind == mirrorcall.Save && answer.Saving.Saved > 0 {
 		return []audit.Change{{Kind: audit.Topics, Action: "save", Name: call.Topics[0],
-			Detail: fmt.Sprintf("%d late records of partition %d from link %s", answer.Saving.Saved, call.Partition, call.Link)}}
+			Detail: fmt.Sprintf("%s of partition %d from link %s",
+				units.Plural(answer.Saving.Saved, "late record"), call.Partition, call.Link)}}
 	}
 	if call.Kind != mirrorcall.MigrateGroups || call.DryRun {
 		return nil
 	}
 	for _, m := range answer.CommitResults {
 		change := audit.Change{Kind: audit.Cluster, Action: "move", Name: "group " + m.Group,
-			Detail: fmt.Sprintf("%d offsets from link %s", m.Committed, call.Link)}
+			Detail: fmt.Sprintf("%s from link %s", units.Plural(m.Committed, "offset"), call.Link)}
 		if m.Error != nil {
 			change.Result = kafka.ErrInvalidRequest
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/coordinator/schemastore"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -139,7 +140,7 @@ func merge(ctx context.Context, r *request) (any, error) {
 	var merged schema.MergeResult
 	err := r.change(ctx, string(m.Mode), m.Link, func(c *schemastore.Change) (string, error) {
 		merged = c.Merge(&m)
-		return fmt.Sprintf("%d schemas, %d subjects", merged.Schemas, merged.Subjects), nil
+		return fmt.Sprintf("%s, %s", units.Plural(merged.Schemas, "schema"), units.Plural(merged.Subjects, "subject")), nil
 	})
 	return merged, err
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/logfile"
@@ -43,7 +44,8 @@ func (r *compactionCheck) note(h *record.Header) {
 func (c *check) checkCompaction() {
 	r := &c.compacted
 	if s := r.stated; s.Current && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {
-		c.add(KindReceipt, Fault, logfile.NameLedger, 0, fmt.Errorf("compaction left %d records with the sum %016x in [%d, %d), "+
-			"and there are %d with the sum %016x: %w", s.Records, s.Sum, s.From, s.To, r.found.Records, r.found.Sum, logfile.ErrContent))
+		c.add(KindReceipt, Fault, logfile.NameLedger, 0, fmt.Errorf("compaction left %s with the sum %016x in [%d, %d), "+
+			"and there are %d with the sum %016x: %w",
+			units.Plural(s.Records, "record"), s.Sum, s.From, s.To, r.found.Records, r.found.Sum, logfile.ErrContent))
 	}
 }

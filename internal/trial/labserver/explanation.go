@@ -116,7 +116,8 @@ func nowText(r risk, p *labcluster.Snapshot) string {
 	case len(lacking) > 0:
 		return fmt.Sprintf("Record %d is not yet on the disk of %s.", w.Pending, brokersText(lacking))
 	case r != loneLeader && len(p.Partition.InSync) < p.Partition.MinInSync:
-		return fmt.Sprintf("Record %d waits until %d brokers are in sync.", w.Pending, p.Partition.MinInSync)
+		return fmt.Sprintf("Record %d waits until %s in sync.",
+			w.Pending, units.PluralAs(p.Partition.MinInSync, "broker is", "brokers are"))
 	}
 	return fmt.Sprintf("Record %d is stored, and waits for its acknowledgement.", w.Pending)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/ackfile"
 	"holdfast/internal/trial/history"
 )
@@ -28,11 +29,12 @@ func FromFile(ctx context.Context, o Options, file *ackfile.Reader) (*Verifier, 
 		w.notes = append(w.notes, "the run was killed or still goes on, so its last acknowledgements may be missing from the file")
 	}
 	if file.Torn > 0 {
-		w.notes = append(w.notes, fmt.Sprintf("the last %d bytes of the file were not written completely, and do not count", file.Torn))
+		w.notes = append(w.notes, fmt.Sprintf("the last %s not count", units.PluralAs(file.Torn,
+			"byte of the file was not written completely, and does", "bytes of the file were not written completely, and do")))
 	}
 	if file.Damaged > 0 {
-		w.unverified = append(w.unverified, fmt.Sprintf("%d bytes of the file are damaged: what was noted there cannot be checked",
-			file.Damaged))
+		w.unverified = append(w.unverified, fmt.Sprintf("%s damaged: what was noted there cannot be checked",
+			units.PluralAs(file.Damaged, "byte of the file is", "bytes of the file are")))
 	}
 	return w, nil
 }

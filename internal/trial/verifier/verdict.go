@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/history"
 )
 
@@ -95,8 +96,8 @@ func (f finding) unverifiedReason() string {
 	case f.failure != nil:
 		return fmt.Sprintf("partition %d was not read from offset %d on: %v", f.partition, f.coverage.End, f.failure)
 	case f.Undecided > 0:
-		return fmt.Sprintf("partition %d now starts at offset %d: retention or a trim has deleted %d records before they were checked",
-			f.partition, f.coverage.Start, f.Undecided)
+		return fmt.Sprintf("partition %d now starts at offset %d: retention or a trim has deleted %s checked",
+			f.partition, f.coverage.Start, units.PluralAs(f.Undecided, "record before it was", "records before they were"))
 	case f.Present+f.Lost == 0:
 		return fmt.Sprintf("partition %d has acknowledged no record, so nothing was tested there", f.partition)
 	}

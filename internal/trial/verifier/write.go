@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/platform/units"
 	"holdfast/internal/trial/ackfile"
 	"holdfast/internal/trial/history"
 )
@@ -110,7 +111,7 @@ func fetchHeader(ctx context.Context, t *topic, load Load) (ackfile.Header, erro
 		return h, err
 	}
 	if len(about.Partitions) < load.Partitions {
-		return h, fmt.Errorf("a broker knows %d of its %d partitions", len(about.Partitions), load.Partitions)
+		return h, fmt.Errorf("a broker knows %d of its %s", len(about.Partitions), units.Plural(load.Partitions, "partition"))
 	}
 	h.Starts = make([]int64, len(about.Partitions))
 	for _, p := range about.Partitions {
@@ -299,9 +300,11 @@ func (w *Verifier) stopCounting() {
 		w.endPauseLocked(l, w.o.Clock.Now())
 	}
 	if unanswered > 0 {
-		w.notes = append(w.notes, fmt.Sprintf("%d records got no answer: they may be stored or not", unanswered))
+		w.notes = append(w.notes, fmt.Sprintf("%s may be stored or not",
+			units.PluralAs(unanswered, "record got no answer: it", "records got no answer: they")))
 	}
 	if s.refused > 0 {
-		w.notes = append(w.notes, fmt.Sprintf("%d records were refused, the last with: %v", s.refused, s.refusal))
+		w.notes = append(w.notes,
+			fmt.Sprintf("%s refused, the last with: %v", units.PluralAs(s.refused, "record was", "records were"), s.refusal))
 	}
 }

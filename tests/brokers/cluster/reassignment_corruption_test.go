@@ -81,12 +81,12 @@ func TestStrays_ADiskThatCannotBeListedIsNotEmpty(t *testing.T) {
 		}
 		g.StartAll()
 		g.MustIntend(wire.IntentDecommission, 4)
-		wantWarning(g, "its 1 stray directories")
+		wantWarning(g, "its 1 stray directory")
 		heal := b.Env.Disk.Inject(vfs.Fault{Op: vfs.OpList, Path: path.Clean("/" + brokertest.DataDir)})
 		<-time.After(time.Minute)
 		wantWarning(g, "has not said whether its disk is empty")
 		heal()
 		<-time.After(time.Minute)
-		wantWarning(g, "its 1 stray directories")
+		wantWarning(g, "its 1 stray directory")
 	})
 }

@@ -78,7 +78,7 @@ func (d *disks) round(round int) {
 	}
 
 	out, err := exec.Command(rig.Binary(t), "cluster", "recover", left.Place.DataDir, "--yes").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "continue with every record") || strings.Contains(string(out), "not in sync") {
+	if err != nil || !strings.Contains(string(out), "with every record") || strings.Contains(string(out), "not in sync") {
 		t.Fatalf("round %d: recover: %v\n%s", round, err, out)
 	}
 	began := time.Now()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/internal/ops/decode/jsonin"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/avsc"
 )
 
@@ -106,8 +107,8 @@ func (n *node) parseDecimal(v *jsonin.Value) ([]byte, error) {
 	unscaled, ok := d.At(n.logical.scale)
 	switch {
 	case !ok || len(strings.TrimPrefix(unscaled.String(), "-")) > precision:
-		return nil, v.Expected(fmt.Sprintf("a decimal with at most %d digits before the point and %d after it",
-			precision-n.logical.scale, n.logical.scale))
+		return nil, v.Expected(fmt.Sprintf("a decimal with at most %s before the point and %d after it",
+			units.Plural(precision-n.logical.scale, "digit"), n.logical.scale))
 	case n.size > fixedDecimalMax:
 		return nil, v.Errorf("its fixed has more than %d bytes, which is too large for a decimal", fixedDecimalMax)
 	}

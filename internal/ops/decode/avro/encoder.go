@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/ops/decode/jsonin"
 	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/avsc"
 )
 
@@ -153,7 +154,7 @@ func (e *encoder) bytes(n *node, v *jsonin.Value) error {
 	case n.kind == avsc.Bytes:
 		e.long(int64(len(b)))
 	case len(b) != n.size:
-		return v.Errorf("expected %d bytes, but found %d", n.size, len(b))
+		return v.Errorf("expected %s, but found %d", units.Plural(n.size, "byte"), len(b))
 	}
 	e.out = append(e.out, b...)
 	return nil

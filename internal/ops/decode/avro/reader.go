@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/avsc"
 )
 
@@ -174,7 +175,7 @@ func (r *reader) long() int64 {
 
 func (r *reader) take(n int64) []byte {
 	if n < 0 || n > int64(len(r.rest)) {
-		r.w.Fail(fmt.Errorf("a value claims %d bytes, and %d are left", n, len(r.rest)))
+		r.w.Fail(fmt.Errorf("a value claims %s, and %d are left", units.Plural(n, "byte"), len(r.rest)))
 		return nil
 	}
 	b := r.rest[:n]
@@ -184,6 +185,6 @@ func (r *reader) take(n int64) []byte {
 
 func (r *reader) end() {
 	if len(r.rest) > 0 {
-		r.w.Fail(fmt.Errorf("%d bytes are left behind the value", len(r.rest)))
+		r.w.Fail(fmt.Errorf("%s left behind the value", units.PluralAs(len(r.rest), "byte is", "bytes are")))
 	}
 }
