@@ -50,11 +50,6 @@ func eachMessage(t *testing.T, f func(t *testing.T, fresh func() Message, versio
 	}
 }
 
-// renamed maps members whose names differ in the other codec.
-var renamed = map[string]string{
-	"StreamsGroupHeartbeatResponse.AcceptableRecoveryLag": "AcceptableRecoveryLagLegacy",
-}
-
 // ownMember is one that only brokers of ours know: its tag, and its default where it is a number. The
 // other codec keeps it as it came.
 type ownMember struct {
@@ -224,9 +219,6 @@ func translate(dst, src reflect.Value) {
 				setPrivate(dst.Field(i), src, own)
 				continue
 			}
-			if other, ok := renamed[dst.Type().Name()+"."+name]; ok {
-				name = other
-			}
 			from := src.FieldByName(name)
 			if !from.IsValid() {
 				panic(fmt.Sprintf("%s has no member %s there", dst.Type().Name(), name))
@@ -273,7 +265,7 @@ func prune(v reflect.Value, ours reflect.Type) {
 	for i := range v.NumField() {
 		name := v.Type().Field(i).Name
 		_, known := ours.FieldByName(name)
-		if !known && !skipped(name) && renamed[ours.Name()+".AcceptableRecoveryLag"] != name {
+		if !known && !skipped(name) {
 			v.Field(i).SetZero()
 		}
 	}

@@ -204,6 +204,18 @@ func FuzzShareFetchRequest(f *testing.F)          { fuzzMessage(f, NewRequest(Ke
 func FuzzShareFetchResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyShareFetch)) }
 func FuzzShareAcknowledgeRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyShareAcknowledge)) }
 func FuzzShareAcknowledgeResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyShareAcknowledge)) }
+func FuzzStreamsGroupHeartbeatRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyStreamsGroupHeartbeat))
+}
+func FuzzStreamsGroupHeartbeatResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyStreamsGroupHeartbeat))
+}
+func FuzzStreamsGroupDescribeRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyStreamsGroupDescribe))
+}
+func FuzzStreamsGroupDescribeResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyStreamsGroupDescribe))
+}
 func FuzzDescribeShareGroupOffsetsRequest(f *testing.F) {
 	fuzzMessage(f, NewRequest(KeyDescribeShareGroupOffsets))
 }
