@@ -27,6 +27,7 @@ type Broker struct {
 	Transactions   Transactions
 	ConsumerGroups ConsumerGroups
 	ShareGroups    ShareGroups
+	StreamsGroups  StreamsGroups
 	Growth         Growth
 	Signs          DropDetection
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
@@ -370,7 +371,7 @@ func (b *Broker) fill(v map[string]Value) {
 	b.SlowBroker = millis(v[SlowBrokerKey].Int)
 	b.MirrorWindowMax = millis(v["mirror.window.max.ms"].Int)
 	b.ConsumerGroups = consumerGroupsOf(v)
-	b.ShareGroups = shareGroupsOf(v)
+	b.ShareGroups, b.StreamsGroups = shareGroupsOf(v), streamsGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),
 		Bootstrap:         v["bootstrap"].List,

@@ -4,7 +4,7 @@ package config
 const (
 	notReplicated  = "brokers choose this limit for their connections themselves"
 	votersAgree    = "the brokers in bootstrap choose the voters themselves"
-	notStreams     = "streams groups are not supported"
+	stickyOnly     = "streams groups have one assignor, sticky, without warm-up tasks or rack tags"
 	noAssignor     = "in a share group every member gets every partition of its topics"
 	withOffsets    = "the state of share groups is stored in the internal topic of consumer groups"
 	madeByHand     = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"
@@ -295,7 +295,7 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"offsets.load.buffer.size", Int, "5242880", "the read size when offsets are loaded", noTuning},
 	{"group.coordinator.threads", Int, "4", "the threads of the coordinator", noThreads},
 	{"group.coordinator.rebalance.protocols", List, "classic,consumer,streams", "the supported group protocols",
-		"classic, consumer and share are always on, and " + notStreams},
+		"classic, consumer, share and streams are always on"},
 	{"transaction.abort.timed.out.transaction.cleanup.interval.ms", Int, "10000", "how often late transactions are aborted", noTuning},
 	{"transaction.partition.verification.enable", Bool, "true", "whether produce checks its transaction", "every transaction is verified"},
 	{"share.coordinator.state.topic.replication.factor", Short, "", "the replication factor of the share-group state", withOffsets},
@@ -415,7 +415,7 @@ var families = []family{
 	{"rsm.config.", notTiered, true},
 	{"rlmm.config.", notTiered, true},
 	{"group.share.", noTuning, false},
-	{"group.streams.", notStreams, false},
+	{"group.streams.", stickyOnly, false},
 	{"group.consumer.", noTuning, false},
 	{"share.coordinator.", withOffsets, false},
 	{"transaction.state.log.", noTuning, false},

@@ -134,7 +134,7 @@ func checkAssignors(v Value) error {
 // The values are not rejected, because older versions ignored these settings and their configuration files must
 // stay valid.
 func dropUnusable(static, origins map[string]string) (warnings []Warning) {
-	for _, k := range slices.Concat(coordinatorsTable, shareBrokerTable) {
+	for _, k := range slices.Concat(coordinatorsTable, shareBrokerTable, streamsBrokerTable) {
 		text, set := static[k.Name]
 		if !set {
 			continue

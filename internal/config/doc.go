@@ -94,6 +94,7 @@
 //	security_mode.go the setting that makes access rules count
 //	open_files.go    what the limit of open files allows
 //	share_group.go   the settings of share groups
+//	streams_group.go the settings of streams groups
 //	replica_fetch.go the limits of a follower's fetches
 //	dead_letters.go  why a topic takes no dead letters
 //	describe.go      what DescribeConfigs answers

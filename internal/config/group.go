@@ -26,7 +26,9 @@ var groupIndex = newIndex([]Key{
 		Doc: "Kafka's shortest time between two assignments of a consumer group."},
 	{Name: "share.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: noAssignor,
 		Doc: "Kafka's shortest time between two assignments of a share group."},
-}, shareGroupTable)
+	{Name: "streams.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: ownAssignments,
+		Doc: "Kafka's shortest time between two assignments of a streams group."},
+}, shareGroupTable, streamsGroupTable)
 
 const ownAssignments = "the coordinator decides by itself when it computes an assignment"
 
@@ -80,6 +82,14 @@ func (b *Broker) groupBounds(key string) Bounded {
 		return shareBackoff
 	case ShareBackoffMaxKey:
 		return shareBackoffMax
+	case StreamsSessionKey:
+		return b.StreamsGroups.SessionMs
+	case StreamsHeartbeatKey:
+		return b.StreamsGroups.HeartbeatMs
+	case StreamsStandbysKey:
+		return b.StreamsGroups.Standbys
+	case StreamsDelayKey:
+		return b.StreamsGroups.DelayMs
 	}
 	return Bounded{}
 }
@@ -124,7 +134,8 @@ func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error 
 		}
 		return b.groupBounds(key).Default
 	}
-	for _, keys := range [][]string{{GroupSessionKey, GroupHeartbeatKey}, {ShareSessionKey, ShareHeartbeatKey}} {
+	for _, kind := range []string{"consumer", "share", "streams"} {
+		keys := []string{kind + ".session.timeout.ms", kind + ".heartbeat.interval.ms"}
 		if session, heartbeat := asked(keys[0]), asked(keys[1]); slices.Contains(keys, changed) && heartbeat >= session {
 			return &ValueError{Key: changed, Value: stored[changed], Cause: fmt.Sprintf(
 				"the heartbeat interval (%d ms) must be shorter than the session timeout (%d ms)", heartbeat, session)}
@@ -154,6 +165,9 @@ func (b *Broker) parseGroupSetting(name, text string) (string, error) {
 		return v.Text, nil
 	}
 	if bounds := b.groupBounds(name); v.Int < bounds.Min || v.Int > bounds.Max {
+		if name == StreamsStandbysKey {
+			return "", k.refuse(text, fmt.Sprintf("expected at most %d; the brokers' %s sets this bound", bounds.Max, streamsMaxStandbysKey))
+		}
 		least, most := boundKeys(name)
 		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds",
 			bounds.Min, bounds.Max, least, most))
@@ -165,8 +179,6 @@ func (b *Broker) parseGroupSetting(name, text string) (string, error) {
 // error explains why Holdfast lacks them.
 func unknownGroupKey(name string) *ValueError {
 	switch {
-	case strings.HasPrefix(name, "streams."):
-		return &ValueError{Key: clip(name), Cause: notStreams}
 	case name == "auto.offset.reset":
 		return &ValueError{Key: name, Cause: "a consumer sets that itself; a share group has " + ShareResetKey}
 	case name == "share.assignor.offload.enable":
@@ -180,12 +192,13 @@ func unknownGroupKey(name string) *ValueError {
 // DescribeGroup returns the DescribeConfigs entries of a group with the given overrides, sorted by name. Settings
 // without effect appear where they are set.
 func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
-	g, s := b.GroupInForce(overrides), b.ShareGroupInForce(overrides)
+	g, s, t := b.GroupInForce(overrides), b.ShareGroupInForce(overrides), b.StreamsGroupInForce(overrides)
 	numbers := map[string]int64{
 		GroupSessionKey: g.SessionTimeout.Milliseconds(), GroupHeartbeatKey: g.HeartbeatInterval.Milliseconds(),
 		ShareSessionKey: s.SessionTimeout.Milliseconds(), ShareHeartbeatKey: s.HeartbeatInterval.Milliseconds(),
 		ShareLockKey: s.LockDuration.Milliseconds(), ShareDeliveryLimitKey: int64(s.DeliveryLimit),
-		ShareInFlightKey: int64(s.InFlightLimit),
+		ShareInFlightKey: int64(s.InFlightLimit), StreamsStandbysKey: int64(t.Standbys),
+		StreamsSessionKey: t.SessionTimeout.Milliseconds(), StreamsHeartbeatKey: t.HeartbeatInterval.Milliseconds(),
 	}
 	var list []Described
 	for _, k := range groupIndex.keys {

@@ -220,6 +220,6 @@ var (
 	topicIndex  = newIndex(topicTable, schemaValidationTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
 		brokerLaterTable, growthTable, continuousBalanceTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable,
-		shareBrokerTable, consoleOIDCTable, replicaFetchTable,
+		shareBrokerTable, streamsBrokerTable, consoleOIDCTable, replicaFetchTable,
 		brokerIgnoredTable, brokerKafkaTable, brokerMissingTable, floorTable)
 )

@@ -153,20 +153,22 @@ type ShareGroups struct {
 	DeliveryLimit, InFlightLimit   Bounded
 }
 
+// boundedOf returns the broker's default and bounds for the per-group setting `key`.
+func boundedOf(v map[string]Value, key string) Bounded {
+	least, most := boundKeys(key)
+	return Bounded{Default: v["group."+key].Int, Min: v[least].Int, Max: v[most].Int}
+}
+
 func shareGroupsOf(v map[string]Value) ShareGroups {
-	bounded := func(key string) Bounded {
-		least, most := boundKeys(key)
-		return Bounded{Default: v["group."+key].Int, Min: v[least].Int, Max: v[most].Int}
-	}
 	return ShareGroups{
 		MaxSize:          int(v["group.share.max.size"].Int),
 		MaxSessions:      int(v["group.share.max.share.sessions"].Int),
 		DeadLetterPrefix: v[DeadLetterPrefixKey].Text,
-		SessionMs:        bounded(ShareSessionKey),
-		HeartbeatMs:      bounded(ShareHeartbeatKey),
-		LockMs:           bounded(ShareLockKey),
-		DeliveryLimit:    bounded(ShareDeliveryLimitKey),
-		InFlightLimit:    bounded(ShareInFlightKey),
+		SessionMs:        boundedOf(v, ShareSessionKey),
+		HeartbeatMs:      boundedOf(v, ShareHeartbeatKey),
+		LockMs:           boundedOf(v, ShareLockKey),
+		DeliveryLimit:    boundedOf(v, ShareDeliveryLimitKey),
+		InFlightLimit:    boundedOf(v, ShareInFlightKey),
 	}
 }
 

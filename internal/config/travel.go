@@ -42,6 +42,7 @@ var (
 
 // Values of Travel.Affects that several rows share.
 const newTopics, plainShareGroups = "new topics", "share groups without a value of their own"
+const plainStreamsGroups = "streams groups without a value of their own"
 
 func (t Travel) orElse(fallback string) Travel {
 	t.fallback = &fallback
