@@ -1,6 +1,7 @@
-// Package groupassignor holds the server-side assignors of the consumer protocol (KIP-848), "uniform" and "range".
-// An assignor decides which member of a group should read which partition. Package groupconsumer calls Assign and
-// then moves the members to the result. The package is pure, and knows nothing of epochs, heartbeats or records.
+// Package groupassignor holds the server-side assignors: "uniform" and "range" for consumer groups (KIP-848), and the
+// task assignor for streams groups (KIP-1071). An assignor decides which member of a group should read which
+// partition. Package groupconsumer calls Assign or AssignTasks, and then moves the members to the result. The package
+// is pure, and knows nothing of epochs, heartbeats or records.
 //
 // # Invariants
 //
@@ -20,4 +21,19 @@
 //
 // The uniform assignor works in two steps. uniform.go decides how many partitions each member gets. racks.go
 // decides which partitions those are, using the previous target assignment and the racks.
+//
+// # Tasks
+//
+// tasks.go assigns the active tasks, and standbys.go then the standbys. Both find threads with min_tree.go.
+//
+//  1. Every task is active on exactly one member. The members' numbers of active tasks differ by at most one, and
+//     no such result moves fewer active tasks.
+//  2. An active task that must move goes to the first of these that has room: another thread of its process, a
+//     member with its standby, a thread of that member's process, the process with the highest reported offset,
+//     and the member with the fewest tasks of its subtopology.
+//  3. A stateful task has the configured number of standbys, or one in every other process if those are too few.
+//     No process holds a task twice.
+//  4. A standby moves only to a member that has at least two tasks fewer, counting both roles. In the result, no
+//     such move is left.
+//  5. If the previous target is a result for the same group, it is returned again, whatever offsets are reported.
 package groupassignor
