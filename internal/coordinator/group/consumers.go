@@ -19,10 +19,12 @@ type Surroundings interface {
 	Metadata() groupconsumer.Metadata
 	// Timing returns the session timeout and the heartbeat interval of a group.
 	Timing(group string) (session, interval time.Duration)
+	// Streams returns the settings that a group has if it is a streams group.
+	Streams(group string) groupconsumer.StreamsSettings
 }
 
-// Consumers is the part of a Machine that handles groups of the consumer protocol (KIP-848). Package groupconsumer
-// manages their members. Offsets, expiry and deletion work as for classic groups.
+// Consumers is the part of a Machine that handles groups of the consumer protocol (KIP-848) and streams groups
+// (KIP-1071). Package groupconsumer manages their members. Offsets, expiry and deletion work as for classic groups.
 type Consumers struct {
 	m      *Machine
 	replay groupconsumer.Replay
@@ -41,7 +43,7 @@ func (c *Consumers) step(name string, now kafka.Timestamp) *groupconsumer.Step {
 	if around := m.settings.Surroundings; around != nil {
 		session, interval := around.Timing(name)
 		moment := around.Moment()
-		s.Session, s.Interval = millis(session), millis(interval)
+		s.Session, s.Interval, s.Streams = millis(session), millis(interval), around.Streams(name)
 		s.Metadata, s.Current, s.Writable = around.Metadata(), moment.Current, moment.Room == effect.HasRoom
 	}
 	return s
@@ -86,8 +88,8 @@ func (d consumerCall) end() {
 	o.timers.cancel(&g.deadline)
 }
 
-// Heartbeat handles a ConsumerGroupHeartbeat request. It creates the group if necessary, and upgrades a classic
-// group to the consumer protocol.
+// Heartbeat handles a ConsumerGroupHeartbeat or StreamsGroupHeartbeat request. It creates the group if necessary, or
+// converts it to the request's protocol.
 func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *groupconsumer.Request) Effects {
 	o := c.m.begin(now)
 	if o.shares.owns(r.Group()) {
@@ -120,7 +122,11 @@ func (o *operation) refuseHeartbeat(call CallID, g *groupconsumer.Group, r *grou
 	if r.Joins() {
 		o.noteRefusal(r.Group(), r.RefusalEvent(g, o.settings.Consumer, no))
 	}
-	o.reply(call, RefusedHeartbeat(no))
+	if r.IsStreams() {
+		o.reply(call, no)
+	} else {
+		o.reply(call, RefusedHeartbeat(no))
+	}
 }
 
 // RefusedHeartbeat returns the ConsumerGroupHeartbeat error response for the refusal `no`.
@@ -128,28 +134,35 @@ func RefusedHeartbeat(no *groupconsumer.Refusal) *wire.ConsumerGroupHeartbeatRes
 	return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
 }
 
-func (d consumerCall) heartbeat(r *groupconsumer.Request) (*wire.ConsumerGroupHeartbeatResponse, Seq, *groupconsumer.Refusal) {
-	if d.g.consumer != nil {
-		defer d.end()
-		return d.g.consumer.Heartbeat(d.step, r)
+func (d consumerCall) heartbeat(r *groupconsumer.Request) (response any, after Seq, no *groupconsumer.Refusal) {
+	// A change of the protocol makes a new group, which replaces the old one only if the new member joins successfully.
+	next := d.g.consumer
+	if next == nil {
+		next, no = d.upgraded(r)
 	}
-	// Upgrade a copy of the group. The classic group is replaced only if the new member joins successfully.
-	converted, no := d.upgraded(r)
-	if no != nil {
-		return nil, 0, no
+	if no == nil {
+		next, no = next.For(d.step, r)
 	}
-	response, after, no := converted.Heartbeat(d.step, r)
-	if no != nil {
+	switch {
+	case no != nil:
+	case r.IsStreams():
+		response, after, no = next.StreamsHeartbeat(d.step, r)
+	default:
+		response, after, no = next.Heartbeat(d.step, r)
+	}
+	if no != nil && (next == nil || next != d.g.consumer) {
 		if d.step.HitMemoryLimit {
 			d.o.crowded++
 		}
 		return nil, 0, no
 	}
-	d.endClassic()
-	d.g.consumer = converted
-	d.o.groups[d.g.name] = d.g
+	if d.g.consumer == nil {
+		d.endClassic()
+		d.o.groups[d.g.name] = d.g
+	}
+	d.g.consumer = next
 	d.end()
-	return response, after, nil
+	return response, after, no
 }
 
 // tick runs when the group's timer fires. It removes timed-out members and queues an assignment job if one is due.
@@ -246,6 +259,9 @@ func (c *Consumers) load(o *operation) {
 // offsets for the partitions in `topics`.
 func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
 	commit := groupconsumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
+	if g.isStreams() {
+		commit.Metadata = c.m.settings.Surroundings.Metadata()
+	}
 	code := g.consumer.CheckCommit(commit)
 	if code == kafka.ErrStaleMemberEpoch && !r.knowsConsumerErrors() {
 		return kafka.ErrIllegalGeneration

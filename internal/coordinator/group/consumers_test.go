@@ -18,8 +18,12 @@ import (
 // oneTopic is fake cluster metadata with a single topic t of two partitions.
 type oneTopic struct{ moment effect.Moment }
 
-func (c *oneTopic) Moment() effect.Moment                         { return c.moment }
-func (c *oneTopic) Metadata() groupconsumer.Metadata              { return c }
+func (c *oneTopic) Moment() effect.Moment            { return c.moment }
+func (c *oneTopic) Metadata() groupconsumer.Metadata { return c }
+func (*oneTopic) Streams(string) groupconsumer.StreamsSettings {
+	return groupconsumer.StreamsSettings{Session: 60_000, Interval: 1000}
+}
+
 func (*oneTopic) Timing(string) (session, interval time.Duration) { return time.Minute, time.Second }
 func (*oneTopic) Name(kafka.TopicID) string                       { return "t" }
 func (*oneTopic) Names() iter.Seq[string]                         { return slices.Values([]string{"t"}) }

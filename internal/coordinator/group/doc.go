@@ -132,7 +132,8 @@
 //	amend.go         offsets that the machine changes by itself
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
-//	consumers.go     groups of the consumer protocol
+//	consumers.go     groups of the consumer and streams protocols
+//	streams.go       StreamsGroupDescribe
 //	shares.go        share groups
 //	migration.go     from one protocol to the other; classic members of such groups
 //	history.go       why groups rebalance and refuse joins, for operators

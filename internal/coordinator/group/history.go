@@ -126,6 +126,8 @@ func (o *operation) whyRefused(r *JoinRequest, code kafka.ErrorCode) string {
 		return "the group is a share group"
 	case g == nil || g.phase == empty:
 		return "it names no protocol type or no assignor"
+	case g.isStreams():
+		return "the group has members with group.protocol=streams"
 	case g.protocolType != r.ProtocolType:
 		return fmt.Sprintf("its protocol type is %.50q, and that of the group is %.50q", r.ProtocolType, g.protocolType)
 	}

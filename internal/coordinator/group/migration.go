@@ -22,9 +22,11 @@ func (d consumerCall) upgraded(r *groupconsumer.Request) (*groupconsumer.Group, 
 	case !r.Joins():
 		// Return UNKNOWN_MEMBER_ID, after which clients rejoin. GROUP_ID_NOT_FOUND would be fatal for them.
 		return nil,
-			&groupconsumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
+			&groupconsumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members with this protocol: join again"}
 	case g.phase == empty:
 		return groupconsumer.New(g.name, g.generation), nil
+	case r.IsStreams():
+		return nil, groupconsumer.OtherProtocol()
 	case g.protocolType != consumerProtocol:
 		return nil, &groupconsumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
 	case g.phase != stable && (d.step.Upgrade || len(g.members) == 0):
@@ -111,7 +113,7 @@ func (d consumerCall) becomeClassic(s *saved) bool {
 func (d consumerCall) join(call CallID, r *JoinRequest) (answered bool) {
 	o, g := d.o, d.g
 	switch {
-	case r.ProtocolType == "" || len(r.Protocols) == 0, g.phase != empty && r.ProtocolType != consumerProtocol:
+	case r.ProtocolType == "" || len(r.Protocols) == 0, g.phase != empty && (r.ProtocolType != consumerProtocol || g.isStreams()):
 		o.refuseJoin(call, r.MemberID, kafka.ErrInconsistentGroupProtocol)
 	case g.phase == empty && r.MemberID != "":
 		o.refuseJoin(call, r.MemberID, kafka.ErrUnknownMemberID)

@@ -317,8 +317,10 @@ func TestPlace_MovesKeepTheLimit(t *testing.T) {
 // staleSurroundings is the environment of a coordinator whose metadata may be older than its log.
 type staleSurroundings struct{}
 
-func (staleSurroundings) Moment() effect.Moment              { return effect.Moment{} }
-func (staleSurroundings) Metadata() groupconsumer.Metadata   { return nil }
+func (staleSurroundings) Moment() effect.Moment                            { return effect.Moment{} }
+func (staleSurroundings) Metadata() groupconsumer.Metadata                 { return nil }
+func (staleSurroundings) Streams(string) (s groupconsumer.StreamsSettings) { return s }
+
 func (staleSurroundings) Timing(string) (_, _ time.Duration) { return 0, 0 }
 
 func TestPlace_OldMetadataOverwritesNothing(t *testing.T) {

@@ -320,7 +320,10 @@ func (o *operation) deleteGroup(g *group) kafka.ErrorCode {
 // bury ends a group that has no members and no offsets.
 func (o *operation) bury(g *group) {
 	if g.consumer != nil {
-		o.record(g.consumer.Tombstones()[0].Key, nil) // without members it has one record
+		for _, r := range g.consumer.Tombstones() {
+			o.record(r.Key, nil)
+		}
+		g.weighMembers(-g.held)
 		g.consumer = nil
 	}
 	if g.saved {

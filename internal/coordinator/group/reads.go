@@ -57,9 +57,11 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 	for _, name := range m.names() {
 		g := m.groups[name]
 		if kind, state, _ := g.shown(); types(kind) && states(state) {
-			groups = append(groups, wire.ListGroupsResponseGroup{
-				Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind,
-			})
+			entry := wire.ListGroupsResponseGroup{Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind}
+			if g.isStreams() {
+				entry.ProtocolType = typeStreams
+			}
+			groups = append(groups, entry)
 		}
 	}
 	if r.Unstarted {

@@ -30,11 +30,15 @@ const dead = "Dead"
 const (
 	typeClassic  = "classic"
 	typeConsumer = "consumer"
+	typeStreams  = "streams"
 )
 
 // shown is the type and the state of g as clients see them, and how many members it has.
 func (g *group) shown() (kind, state string, members int) {
-	if g.consumer != nil {
+	switch {
+	case g.isStreams():
+		return typeStreams, string(g.consumer.State()), g.consumer.Size()
+	case g.consumer != nil:
 		return typeConsumer, string(g.consumer.State()), g.consumer.Size()
 	}
 	return typeClassic, g.phase.String(), len(g.members)
@@ -47,7 +51,7 @@ func (p phase) String() string { return phaseNames[p] }
 type group struct {
 	name  string
 	phase phase
-	// consumer is set for a group of the consumer protocol. Of the fields for classic members, such a group uses only deadline.
+	// consumer is set for the consumer and streams protocols. Of the fields for classic members, such a group uses only deadline.
 	consumer *groupconsumer.Group
 	// initial is set while the members of a group that was empty gather.
 	initial    bool

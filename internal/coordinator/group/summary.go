@@ -3,7 +3,6 @@ package group
 import (
 	"cmp"
 
-	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/coordinator/groupseries"
 	"holdfast/internal/protocol/kafka"
 )
@@ -87,7 +86,7 @@ func (m *Machine) EachGroup(visit func(name string, offsets []Position)) {
 // IsQuiet reports whether no group of this partition is between two generations, or moving partitions.
 func (m *Machine) IsQuiet() bool {
 	for _, g := range m.groups {
-		if g.phase == preparing || g.phase == completing || g.phase == delegated && g.consumer.State() != groupconsumer.Stable {
+		if g.phase == preparing || g.phase == completing || g.phase == delegated && g.consumer.IsRebalancing() {
 			return false
 		}
 	}

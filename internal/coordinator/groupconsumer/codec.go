@@ -11,13 +11,14 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// These are the record types, identified by the number at the start of the key. The numbers are Kafka's, so Kafka's
-// tools can print the records.
+// These are the record types, identified by the number at the start of the key. The low numbers are Kafka's, so Kafka's
+// tools can print those records.
 const (
-	keyGroup      = 3 // ConsumerGroupMetadata
-	keyProfile    = 5 // ConsumerGroupMemberMetadata
-	keyAssignment = 8 // ConsumerGroupCurrentMemberAssignment
-	version       = 0 // the value version of all three record types
+	keyGroup      = 3      // ConsumerGroupMetadata
+	keyProfile    = 5      // ConsumerGroupMemberMetadata
+	keyAssignment = 8      // ConsumerGroupCurrentMemberAssignment
+	keyTopology   = 10_005 // makes the group a streams group
+	version       = 0      // the value version of all record types
 )
 
 // These are the tagged fields of the records. Tags from 10,000 up are Holdfast extensions.
@@ -25,6 +26,8 @@ const (
 	tagClassic    = 0      // in a member metadata record: the classic protocol's fields
 	tagPrincipal  = 10_000 // in a member metadata record: the member's principal
 	tagUserGroups = 10_001 // in a member metadata record: the groups in the member's token
+	tagProcess    = 10_002 // in a member metadata record: the process and the endpoint of a streams member
+	tagShutdown   = 10_000 // in a group record: a member has asked the streams application to stop
 	tagEpochs     = 10_000 // in an assignment record: the epoch of each partition of a topic
 	tagOwned      = 10_001 // in an assignment record: the member has reported owning the partitions that it must revoke
 )
@@ -38,9 +41,11 @@ const (
 // groupName is a group id. Every record key of the group contains the group id, directly after the record type.
 type groupName string
 
+func namesMember(kind int16) bool { return kind == keyProfile || kind == keyAssignment }
+
 func (n groupName) key(kind int16, id string) []byte {
 	dst := bin.AppendString(bin.AppendInt16(nil, kind), string(n), false)
-	if kind == keyGroup {
+	if !namesMember(kind) {
 		return dst
 	}
 	return bin.AppendString(dst, id, false)
@@ -54,6 +59,9 @@ func (n groupName) tombstones(id string) []effect.Record {
 func (g *Group) Tombstones() (records []effect.Record) {
 	for _, m := range g.ordered() {
 		records = append(records, g.name.tombstones(m.id)...)
+	}
+	if g.streams != nil {
+		records = append(records, effect.Record{Key: g.name.key(keyTopology, "")})
 	}
 	return append(records, effect.Record{Key: g.name.key(keyGroup, "")})
 }
@@ -80,13 +88,38 @@ func readTags(r *bin.Reader, read func(tag int64) bool) {
 
 func (g *Group) record() effect.Record {
 	dst := bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch)
-	return effect.Record{Key: g.name.key(keyGroup, ""), Value: bin.AppendUvarint(dst, 0)}
+	if g.streams != nil && g.streams.isShutDown {
+		dst = appendTag(bin.AppendUvarint(dst, 1), tagShutdown, []byte{1})
+	} else {
+		dst = bin.AppendUvarint(dst, 0)
+	}
+	return effect.Record{Key: g.name.key(keyGroup, ""), Value: dst}
 }
 
-func readEpoch(r *bin.Reader) *int32 {
-	epoch := r.Int32()
-	r.SkipTags()
-	return &epoch
+// storedGroup is the value of a group record.
+type storedGroup struct {
+	epoch      int32
+	isShutDown bool
+}
+
+func readGroup(r *bin.Reader) *storedGroup {
+	g := &storedGroup{epoch: r.Int32()}
+	readTags(r, func(tag int64) bool {
+		if tag == tagShutdown {
+			g.isShutDown = r.Int8() != 0
+		}
+		return tag == tagShutdown
+	})
+	return g
+}
+
+// topologyRecord returns a tombstone unless the group is a streams group.
+func (g *Group) topologyRecord() effect.Record {
+	record := effect.Record{Key: g.name.key(keyTopology, "")}
+	if g.streams != nil {
+		record.Value = bin.AppendBytes(bin.AppendInt16(nil, version), g.streams.topology.Append(nil), true)
+	}
+	return record
 }
 
 func nullable(s string) *string {
@@ -113,6 +146,9 @@ func (n groupName) profileRecord(id string, p *profile) effect.Record {
 	if p.UserGroups != "" {
 		tags++
 	}
+	if p.isStreams() {
+		tags++
+	}
 	if p.isClassic() {
 		dst = appendTag(bin.AppendUvarint(dst, tags+1), tagClassic, classicPayload(p))
 	} else {
@@ -121,6 +157,10 @@ func (n groupName) profileRecord(id string, p *profile) effect.Record {
 	dst = appendTag(dst, tagPrincipal, bin.AppendString(nil, string(p.Principal), true))
 	if p.UserGroups != "" {
 		dst = appendTag(dst, tagUserGroups, bin.AppendString(nil, p.UserGroups, true))
+	}
+	if p.isStreams() {
+		names := bin.AppendString(bin.AppendString(nil, p.process, true), p.endpoint.Host, true)
+		dst = appendTag(dst, tagProcess, bin.AppendInt16(names, int16(p.endpoint.Port)))
 	}
 	return effect.Record{Key: n.key(keyProfile, id), Value: dst}
 }
@@ -155,6 +195,8 @@ func readProfile(r *bin.Reader) *profile {
 			p.Principal = kafka.Principal(r.String(true))
 		case tagUserGroups:
 			p.UserGroups = r.String(true)
+		case tagProcess:
+			p.process, p.endpoint.Host, p.endpoint.Port = r.String(true), r.String(true), uint16(r.Int16())
 		default:
 			return false
 		}

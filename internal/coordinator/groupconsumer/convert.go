@@ -50,7 +50,7 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 		return nil, stillClassic("its members do not fit into one write; raise max.message.bytes of __consumer_offsets")
 	}
 	if s.exceedsMemory(g.weight) {
-		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
+		return nil, memoryLimit()
 	}
 	s.FreeMemory -= g.weight
 	return g, nil

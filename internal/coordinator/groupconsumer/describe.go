@@ -3,6 +3,7 @@ package groupconsumer
 import (
 	"math"
 
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -15,6 +16,7 @@ const (
 	Assigning   State = "Assigning"   // a new target assignment has to be computed
 	Reconciling State = "Reconciling" // some member does not own exactly its target assignment
 	Stable      State = "Stable"
+	NotReady    State = "NotReady" // a topic of a streams group is missing or does not fit
 )
 
 // State returns the current state of the group.
@@ -22,12 +24,20 @@ func (g *Group) State() State {
 	switch {
 	case len(g.members) == 0:
 		return Empty
+	case g.streams.status() != streamstopology.Ready:
+		return NotReady
 	case g.isTargetPending():
 		return Assigning
 	case g.offTarget > 0:
 		return Reconciling
 	}
 	return Stable
+}
+
+// IsRebalancing reports whether partitions are about to move or are moving.
+func (g *Group) IsRebalancing() bool {
+	state := g.State()
+	return state == Assigning || state == Reconciling
 }
 
 // These are the member types in a ConsumerGroupDescribe response (KIP-1099).
@@ -43,7 +53,7 @@ func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 		Group: string(g.name), State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch,
 		AssignorName: g.chosenAssignor(s), AuthorizedOperations: math.MinInt32,
 	}
-	for _, m := range g.ordered() {
+	for _, m := range g.asConsumers(s) {
 		one := wire.ConsumerGroupDescribeResponseGroupMember{
 			MemberID: m.id, InstanceID: nullable(m.instance), RackID: nullable(m.rack), MemberEpoch: m.epoch, MemberType: typeConsumer,
 			ClientID: m.ClientID, ClientHost: m.Host, SubscribedTopics: m.topics, SubscribedTopicRegex: nullable(m.pattern),
@@ -74,7 +84,8 @@ func wireAssignment(list []partition, metadata Metadata) (a wire.Assignment) {
 }
 
 // classicStates maps each group state to the closest state of a classic group.
-var classicStates = map[State]string{Empty: "Empty", Assigning: "PreparingRebalance", Reconciling: "CompletingRebalance", Stable: "Stable"}
+var classicStates = map[State]string{Empty: "Empty", Assigning: "PreparingRebalance", Reconciling: "CompletingRebalance", Stable: "Stable",
+	NotReady: "PreparingRebalance"}
 
 // DescribeClassic fills in this group's entry of a DescribeGroups response, for tools that do not support
 // ConsumerGroupDescribe.
@@ -83,7 +94,7 @@ func (g *Group) DescribeClassic(s *Step, to *wire.DescribeGroupsResponseGroup) {
 	if len(g.members) > 0 {
 		to.Protocol = g.chosenAssignor(s)
 	}
-	for _, m := range g.ordered() {
+	for _, m := range g.asConsumers(s) {
 		to.Members = append(to.Members, wire.DescribeGroupsResponseGroupMember{
 			MemberID: m.id, InstanceID: nullable(m.instance), ClientID: m.ClientID, ClientHost: m.Host,
 			ProtocolMetadata: embeddedSubscription(m), MemberAssignment: embeddedAssignment(m, s.Metadata),

@@ -6,6 +6,9 @@
 // outside any lock. Each member then reconciles through its own heartbeats: the member first revokes the partitions
 // that are not in its target, and then gets the target partitions that no other member owns.
 //
+// A streams group (KIP-1071) is such a group whose partitions are tasks. It has a topology instead of subscriptions,
+// and package streamstopology derives the tasks from that. Callers see the real partitions that the tasks read.
+//
 // # Invariants
 //
 //  1. Group epoch >= assignment epoch >= each member's epoch. New epochs are above Settings.EpochFloor.
@@ -21,8 +24,10 @@
 //  7. The cost of a heartbeat grows with the member's topics and partitions, and with the logarithm of the group
 //     size.
 //  8. A rejected request writes nothing, and the records of a step fit into Step.Room.
+//  9. The members of one process hold a task at most once between them, in any roles. Only a member that is changing
+//     the task's role has both.
 //
-// model_test.go checks invariants 1 to 6 with simulated clients, lost replies and failovers, and shows that a
+// model_test.go checks invariants 1 to 6 and 9 with simulated clients, lost replies and failovers, and shows that a
 // planted violation of each invariant is detected.
 //
 // Deviations from Apache Kafka:
@@ -41,6 +46,7 @@
 //   - A classic group is upgraded only between two rebalances. A group is downgraded only after all members have
 //     reconciled.
 //   - DescribeGroups also describes these groups, using the closest state of a classic group.
+//   - An empty streams group accepts another topology. Streams groups have no warm-up tasks and no client tags.
 //
 // # File map
 //
@@ -62,4 +68,6 @@
 //	history.go     the events that explain rebalances to operators
 //	codec.go       the record formats
 //	replay.go      loading groups from the log
+//	tasks.go       tasks as partitions, and the rules for standby tasks
+//	streams*.go    the topology and the heartbeat of a streams group, its request, its job and its descriptions
 package groupconsumer

@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Group is one group that uses the consumer protocol. Group is not safe for concurrent use, and Step.Now must never
-// decrease between calls.
+// Group is one group that uses the consumer protocol or the streams protocol. Group is not safe for concurrent use, and
+// Step.Now must never decrease between calls.
 type Group struct {
 	plant.None[fault]
 	name groupName
@@ -33,6 +33,7 @@ type Group struct {
 	classics                               int // number of members that use the classic protocol
 	offTarget                              int // number of members that do not own exactly their target assignment
 
+	streams   *streams // nil unless the group is a streams group
 	plan      targetState
 	changedAt kafka.Timestamp // when the target assignment or the membership last changed
 	weight    int64
@@ -125,12 +126,17 @@ func (g *Group) count(m *member, by int) {
 		g.offTarget += by
 	}
 	g.weight += int64(by) * m.weight()
+	if g.streams != nil {
+		g.streams.endpoints.isFresh = false
+	}
 }
 
 // ownsSurplus reports whether member m is revoking partitions or owns a partition that is not in its target
-// assignment.
+// assignment. A standby task may be kept until its active role is free, so it counts only once it is being revoked.
 func (m *member) ownsSurplus() bool {
-	return len(m.revoking) > 0 || slices.ContainsFunc(m.assigned, func(g grant) bool { return !has(m.target, g.partition) })
+	return len(m.revoking) > 0 || slices.ContainsFunc(m.assigned, func(g grant) bool {
+		return !has(m.target, g.partition) && (!m.isStreams() || !isStandby(g.partition))
+	})
 }
 
 // lastJoinEpoch is the highest group epoch at which members may still join. The margin below the int32 maximum
@@ -174,8 +180,11 @@ func (g *Group) renew(s *Step, m *member) {
 }
 
 func (s *Step) sessionOf(m *member) kafka.Timestamp {
-	if m.isClassic() {
+	switch {
+	case m.isClassic():
 		return kafka.Timestamp(m.sessionTimeout)
+	case m.isStreams():
+		return s.Streams.Session
 	}
 	return s.Session
 }
@@ -202,6 +211,9 @@ func (g *Group) remove(s *Step, m *member) bool {
 	g.assignmentEpoch, g.emptySince = g.epoch, s.Wall
 	g.plan.version++
 	g.plan.matched = nil
+	if g.streams != nil {
+		g.streams.isShutDown, g.streams.endpoints = false, endpointMap{}
+	}
 	s.Write(g.record())
 	return true
 }

@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -18,25 +19,31 @@ func (g *Group) Heartbeat(s *Step, r *Request) (reply *wire.ConsumerGroupHeartbe
 		return nil, 0, refuse(kafka.ErrUnsupportedAssignor, "there is no assignor %.100q: set group.remote.assignor to one of %s",
 			*name, strings.Join(s.Assignors, ", "))
 	}
-	var m *member
-	if r.Joins() {
-		m, no = g.join(s, r)
-	} else {
-		m, no = g.identify(r.id, text(r.q.InstanceID))
-	}
+	m, no := g.accept(s, r)
 	switch {
-	case no != nil || r.Joins():
-	case m.isClassic():
-		no = refuse(kafka.ErrUnknownMemberID, "the member has joined with the classic protocol: join again")
-	case r.q.MemberEpoch < 0:
-		return &wire.ConsumerGroupHeartbeatResponse{MemberID: &r.id, MemberEpoch: r.q.MemberEpoch}, s.Seq, g.leave(s, m, r.q.MemberEpoch)
-	default:
-		no = g.regularHeartbeat(s, m, r)
-	}
-	if no != nil {
+	case no != nil:
 		return nil, 0, no
+	case r.q.MemberEpoch < 0:
+		return &wire.ConsumerGroupHeartbeatResponse{MemberID: &r.id, MemberEpoch: r.q.MemberEpoch}, s.Seq, nil
 	}
 	return g.heartbeatResponse(s, m, r), m.seq, nil
+}
+
+// accept applies a heartbeat of either protocol, and returns its member.
+func (g *Group) accept(s *Step, r *Request) (*member, *Refusal) {
+	if r.Joins() {
+		return g.join(s, r)
+	}
+	m, no := g.identify(r.id, text(r.q.InstanceID))
+	switch {
+	case no != nil:
+		return nil, no
+	case m.isClassic():
+		return nil, refuse(kafka.ErrUnknownMemberID, "the member has joined with the classic protocol: join again")
+	case r.q.MemberEpoch < 0:
+		return m, g.leave(s, m, r.q.MemberEpoch)
+	}
+	return m, g.regularHeartbeat(s, m, r)
 }
 
 // identify returns the member with the given member id and instance id, or an UNKNOWN_MEMBER_ID or
@@ -104,11 +111,7 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 	if epoch := r.q.MemberEpoch; m.leftForRestart || epoch != m.epoch && epoch != m.previous {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
-	report := r.report
-	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition. It
-	// cannot be one from before the member got its partitions if the member has since reported owning them.
-	reportedBefore := report.fingerprint() == m.reported || m.reported == 0
-	report.repeated = report.present && r.q.RebalanceTimeoutMillis >= 0 && reportedBefore && !m.ownedRevoking
+	report := m.reportIn(r)
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
 	}
@@ -137,6 +140,10 @@ func (g *Group) regularHeartbeat(s *Step, m *member, r *Request) *Refusal {
 		// member may be about to apply the previous assignment.
 		m.confirmed = same(m.assigned, r.report.owned) && slices.Equal(assignedBefore, m.assigned)
 		m.reported = report.fingerprint()
+	}
+	if r.report.present && r.IsStreams() {
+		claimed, _ := split(m.held(), r.report.owned)
+		m.claimed = partitionsOf(claimed)
 	}
 	return nil
 }
@@ -167,9 +174,16 @@ const (
 // change, and is back at the default of 5 s after 20 s. A lower limit that grows with the group keeps the shortened
 // intervals from causing more than 2,000 heartbeats per second.
 func (g *Group) interval(s *Step, m *member) kafka.Timestamp {
+	configured := s.Interval
+	if g.streams != nil {
+		configured = s.Streams.Interval
+	}
+	if g.streams.status() == streamstopology.MissingSourceTopics { // A client waits two intervals for the topic, and then fails.
+		return configured
+	}
 	interval := (s.Now - g.changedAt) / 4
 	if m.offTarget || g.isTargetPending() {
 		interval = min(interval, waitingInterval)
 	}
-	return min(s.Interval, max(interval, shortestInterval, kafka.Timestamp(len(g.members)/2)))
+	return min(configured, max(interval, shortestInterval, kafka.Timestamp(len(g.members)/2)))
 }

@@ -38,6 +38,15 @@ func (g *Group) noteJoin(s *Step, m, old *member) *clienthistory.Event {
 	return e
 }
 
+// noteNewTarget records a rebalance that no member has caused.
+func (g *Group) noteNewTarget(s *Step) {
+	why := "the subscribed topics, their partitions or their ACLs have changed"
+	if g.streams != nil {
+		why = "the topics of the topology, their partitions or the number of standby replicas have changed"
+	}
+	s.Events = append(s.Events, clienthistory.Event{Kind: clienthistory.ByCoordinator, StartsRebalance: true, Detail: why})
+}
+
 // noteExpiry records why Tick has removed member m.
 func (g *Group) noteExpiry(s *Step, m *member) {
 	switch {
@@ -89,5 +98,8 @@ func (g *Group) Clients(yield func(clienthistory.Client) bool) {
 
 // SubscribedTopics returns the topics for which IsKnownToSubscribe is true, in no order, and some of them twice.
 func (g *Group) SubscribedTopics() []string {
+	if g.streams != nil && len(g.members) > 0 {
+		return slices.Collect(maps.Keys(g.streams.readers))
+	}
 	return slices.AppendSeq(slices.Collect(maps.Keys(g.topics)), maps.Keys(g.plan.matched))
 }

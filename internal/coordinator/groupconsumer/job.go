@@ -14,6 +14,9 @@ import (
 // job was created.
 func (j *Job) Run(metadata Metadata) *Result {
 	slices.SortFunc(j.members, func(a, b memberSnapshot) int { return strings.Compare(a.id, b.id) })
+	if j.topology != nil {
+		return j.assignTasks(metadata)
+	}
 	v := newAssignorInput(metadata)
 	v.racks = slices.ContainsFunc(j.members, func(c memberSnapshot) bool { return c.rack != "" })
 	subscriptions := make([]*topicSet, len(j.members))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -22,7 +23,12 @@ type profile struct {
 	// sessionTimeout and protocols are set only for a member that uses the classic protocol.
 	sessionTimeout int32 // in milliseconds
 	protocols      []wire.JoinGroupRequestProtocol
+	// process and endpoint are set only for a member of a streams group, which is one thread of a process.
+	process  string
+	endpoint wire.Endpoint
 }
+
+func (p *profile) isStreams() bool { return p.process != "" }
 
 func (p *profile) isClassic() bool { return len(p.protocols) > 0 }
 
@@ -41,12 +47,12 @@ func (p *profile) sameSubscription(q *profile) bool {
 	sameAccess := p.pattern == "" && !p.isClassic() && !q.isClassic() ||
 		p.Principal == q.Principal && p.UserGroups == q.UserGroups && p.Host == q.Host
 	return sameAccess && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
-		slices.Equal(p.topics, q.topics)
+		p.process == q.process && slices.Equal(p.topics, q.topics)
 }
 
 func (p *profile) equal(q *profile) bool {
 	return p.sameSubscription(q) && p.Caller == q.Caller && p.rebalanceTimeout == q.rebalanceTimeout &&
-		p.sessionTimeout == q.sessionTimeout &&
+		p.sessionTimeout == q.sessionTimeout && p.endpoint == q.endpoint &&
 		slices.EqualFunc(p.protocols, q.protocols, func(a, b wire.JoinGroupRequestProtocol) bool {
 			return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 		})
@@ -95,6 +101,9 @@ type member struct {
 	confirmed bool
 	reported  uint64 // hash of the owned partitions that the member last reported; 0 if unknown
 	revocation
+	// claimed lists the held tasks that a streams member has last reported as its own.
+	claimed     []partition
+	taskOffsets []groupassignor.TaskOffset // the state on the disk of a streams member's process
 
 	joinedAt    kafka.Timestamp // wall-clock time of the join; 0 for a member that was loaded or converted
 	isExpelled  bool            // true if EndSessions has ended the session
@@ -123,6 +132,7 @@ const (
 
 func (p *profile) weight() int64 {
 	n := len(p.ClientID) + len(p.Host) + len(p.Principal) + len(p.UserGroups) + len(p.instance) + len(p.rack) + len(p.pattern)
+	n += len(p.process) + len(p.endpoint.Host)
 	for _, topic := range p.topics {
 		n += nameWeight + len(topic)
 	}
@@ -136,7 +146,7 @@ func (p *profile) weight() int64 {
 // that the memory limit never prevents the member from getting them.
 func (m *member) weight() int64 {
 	held := max(len(m.target), len(m.assigned)+len(m.revoking))
-	return int64(memberWeight+len(m.id)+heldWeight*held+targetWeight*len(m.target)) + m.profile.weight()
+	return int64(memberWeight+len(m.id)+heldWeight*held+targetWeight*(len(m.target)+len(m.taskOffsets))) + m.profile.weight()
 }
 
 // deadlines is a heap of a group's members, ordered by the earlier of each member's session and revocation

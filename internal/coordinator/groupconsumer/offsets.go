@@ -3,6 +3,7 @@ package groupconsumer
 import (
 	"iter"
 
+	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -12,6 +13,7 @@ type Commit struct {
 	Instance   *string
 	Epoch      int32
 	Partitions iter.Seq[kafka.TopicIDPartition]
+	Metadata   Metadata // needed only for a streams group
 }
 
 // CheckCommit returns ErrNone if the member may commit offsets for the partitions. For a partition that the member
@@ -35,6 +37,9 @@ func (g *Group) CheckCommit(c Commit) kafka.ErrorCode {
 		return m.stale()
 	}
 	for p := range c.Partitions {
+		if g.streams != nil {
+			p = g.streams.taskReading(p, c.Metadata)
+		}
 		since := m.epoch
 		if held, ok := m.holds(p); ok {
 			since = held.epoch
@@ -46,6 +51,15 @@ func (g *Group) CheckCommit(c Commit) kafka.ErrorCode {
 		}
 	}
 	return kafka.ErrNone
+}
+
+// taskReading returns the active task that reads a real partition. If there is none, it returns a task that nobody holds.
+func (x *streams) taskReading(p partition, metadata Metadata) partition {
+	index, isRead := x.readers[metadata.Name(p.TopicID)]
+	if !isRead {
+		return partition{}
+	}
+	return taskAs(groupassignor.Task{Subtopology: index, Partition: int32(p.Partition)}, role{})
 }
 
 func (m *member) holds(p partition) (grant, bool) {
@@ -85,9 +99,9 @@ func (g *Group) Subscribes(topic string) bool {
 	return g.IsKnownToSubscribe(topic) || len(g.patterns) > 0 && (g.isTargetPending() || g.plan.outdated || g.plan.running)
 }
 
-// IsKnownToSubscribe reports whether a member subscribes to the topic by name, or whether the last target
-// assignment found a pattern that matches the topic.
+// IsKnownToSubscribe reports whether a member subscribes to the topic by name or through its topology, or
+// whether the last target assignment found a pattern that matches the topic.
 func (g *Group) IsKnownToSubscribe(topic string) bool {
 	_, matched := g.plan.matched[topic]
-	return g.topics[topic] > 0 || matched
+	return g.topics[topic] > 0 || matched || len(g.members) > 0 && g.streams.reads(topic)
 }

@@ -22,9 +22,9 @@ func (g *Group) advance(m *member, r ownedReport) currentAssignment {
 		if len(h.revoking) > 0 && !r.releases(m) {
 			return h
 		}
-		h.assigned, h.revoking = split(h.assigned, m.target)
+		h.assigned, h.revoking = split(h.assigned, g.keptBy(m))
 		if len(h.revoking) > 0 && (!r.final || r.listsAny(h.revoking)) {
-			return h
+			return g.withRolesChanged(m, h)
 		}
 		h.revoking = nil
 		h.assigned = g.withUnowned(m, h.assigned, g.assignmentEpoch)
@@ -43,7 +43,7 @@ func (g *Group) withUnowned(m *member, assigned []grant, epoch int32) []grant {
 	var free []grant
 	for _, p := range m.target {
 		_, already := find(assigned, p)
-		if !already && (g.holders[p] == nil || g.Plants(mutantGrantHeld)) {
+		if !already && (g.holders[p] == nil || g.Plants(mutantGrantHeld)) && !g.processHolds(m, p) {
 			free = append(free, grant{p, epoch})
 		}
 	}
@@ -68,7 +68,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the member's subscription and partitions take %d bytes, more than one write "+
 			"holds: subscribe to less, add members, or raise max.message.bytes of __consumer_offsets", sizeOf(records))
 	case (m == nil || next.profile.weight() > m.profile.weight()) && s.exceedsMemory(more):
-		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
+		return nil, memoryLimit()
 	}
 	if len(records) > 0 {
 		s.Write(records...)
@@ -160,8 +160,12 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	var replaced member // a copy, because store overwrites *old
 	if old != nil {
 		replaced = *old
-		next.target, next.subscribedVersion, next.surplusSince = old.target, old.subscribedVersion, old.surplusSince
-		next.assigned, next.revoking = split(old.held(), old.target)
+		from := old
+		if old.process != p.process {
+			from = g.movedToProcess(old, p.process)
+		}
+		next.target, next.subscribedVersion, next.surplusSince = from.target, old.subscribedVersion, old.surplusSince
+		next.assigned, next.revoking = split(from.held(), from.target)
 	}
 	// A static member that returns with a new member id and the same subscription causes no rebalance. Every other
 	// joining member gets an epoch that its member id never had.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
@@ -20,7 +21,8 @@ type Replay struct {
 
 // replayedGroup holds the latest records of one group that were read from the log.
 type replayedGroup struct {
-	epoch       *int32
+	stored      *storedGroup
+	topology    *streamstopology.Topology
 	profiles    map[string]*profile
 	assignments map[string]*currentAssignment
 	// written is the timestamp of the group's last record. For an empty group, this is when the last member left.
@@ -29,7 +31,9 @@ type replayedGroup struct {
 
 // HandlesKey reports whether a record key has one of the record types that Replay.Apply understands.
 func HandlesKey(key []byte) bool {
-	return len(key) >= 2 && key[0] == 0 && (key[1] == keyGroup || key[1] == keyProfile || key[1] == keyAssignment)
+	r := bin.NewReader(key)
+	kind := r.Int16()
+	return r.OK() && (kind == keyGroup || kind == keyTopology || namesMember(kind))
 }
 
 // Apply replays one record whose key HandlesKey accepts. A value with a newer version is skipped, and `known` is
@@ -37,7 +41,7 @@ func HandlesKey(key []byte) bool {
 func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known bool, err error) {
 	key := bin.NewReader(record.Key)
 	kind, name, id := key.Int16(), key.String(false), ""
-	if kind != keyGroup {
+	if namesMember(kind) {
 		id = key.String(false)
 	}
 	value := bin.NewReader(record.Value)
@@ -55,13 +59,15 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 	g.written = written
 	switch kind {
 	case keyGroup:
-		g.epoch = v.epoch
+		g.stored = v.group
+	case keyTopology:
+		g.topology = v.topology
 	case keyProfile:
 		put(g.profiles, id, v.profile)
 	case keyAssignment:
 		put(g.assignments, id, v.assignment)
 	}
-	if g.epoch == nil && len(g.profiles)+len(g.assignments) == 0 {
+	if g.stored == nil && g.topology == nil && len(g.profiles)+len(g.assignments) == 0 {
 		delete(p.groups, name)
 	}
 	return true, nil
@@ -69,7 +75,8 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 
 // decodedValue is the value of one record. Exactly one field is set, or none for a tombstone.
 type decodedValue struct {
-	epoch      *int32
+	group      *storedGroup
+	topology   *streamstopology.Topology
 	profile    *profile
 	assignment *currentAssignment
 }
@@ -77,7 +84,11 @@ type decodedValue struct {
 func readValue(kind int16, r *bin.Reader) (v decodedValue, err error) {
 	switch kind {
 	case keyGroup:
-		v.epoch = readEpoch(r)
+		v.group = readGroup(r)
+	case keyTopology:
+		if v.topology, err = streamstopology.Decode(r.Bytes(true)); err != nil {
+			return v, err
+		}
 	case keyProfile:
 		v.profile = readProfile(r)
 	case keyAssignment:
@@ -117,8 +128,11 @@ func (p *Replay) Load(s *Step, name string) *Group {
 	from := p.groups[name]
 	g := New(name, 0)
 	g.emptySince = from.written
-	if from.epoch != nil {
-		g.epoch = max(*from.epoch, 0)
+	stored := cmp.Or(from.stored, &storedGroup{})
+	g.epoch = max(stored.epoch, 0)
+	if from.topology != nil {
+		g.streams = newStreams(from.topology)
+		g.streams.isShutDown, g.weight = stored.isShutDown, g.streams.weight()
 	}
 	for _, m := range from.members() {
 		g.assignmentEpoch = max(g.assignmentEpoch, m.epoch)

@@ -18,13 +18,15 @@ const (
 	epochStaticLeave = -2
 )
 
-// Request is a ConsumerGroupHeartbeat request that NewRequest has validated.
+// Request is a heartbeat that NewRequest or NewStreamsRequest has validated.
 type Request struct {
 	q      *wire.ConsumerGroupHeartbeatRequest
 	id     string
 	caller Caller
 	topics []string // sorted; nil if the subscribed topics are unchanged
 	report ownedReport
+	// streams is set for a StreamsGroupHeartbeat. q then has the fields that both requests share.
+	streams *streamsRequest
 }
 
 // Group returns the group id of the request.
@@ -97,10 +99,12 @@ func (r *Request) malformed() string {
 		return "only a static member can leave for a restart, and the request has no instance id"
 	case q.RebalanceTimeoutMillis < -1:
 		return "the rebalance timeout is negative"
+	case r.Joins() && q.RebalanceTimeoutMillis == -1:
+		return "the first heartbeat has no rebalance timeout"
+	case r.IsStreams():
+		return r.streams.malformed()
 	case !r.Joins():
 		return ""
-	case q.RebalanceTimeoutMillis == -1:
-		return "the first heartbeat has no rebalance timeout"
 	case q.Topics == nil || len(q.Topics) > 0:
 		return "the first heartbeat must list the member's partitions, and the list must be empty"
 	case q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil:
@@ -116,6 +120,9 @@ func (r *Request) updatedProfile(p profile) profile {
 	p.Caller = r.caller
 	if r.Joins() {
 		p.instance = text(q.InstanceID)
+	}
+	if r.Joins() && r.IsStreams() {
+		r.streams.describeProcess(&p)
 	}
 	if q.RackID != nil {
 		p.rack = *q.RackID

@@ -20,6 +20,22 @@ type ownedReport struct {
 	repeated bool
 }
 
+// reportIn returns what the heartbeat r says about the partitions of member m.
+func (m *member) reportIn(r *Request) ownedReport {
+	report := r.report
+	// A streams member does not acknowledge an assignment that leaves its tasks as they were. Its silence therefore repeats its
+	// last report, so that the revocation of a task that it never started ends too.
+	if r.IsStreams() && !report.present && len(m.revoking) > 0 && m.reported != 0 {
+		return ownedReport{present: true, owned: m.claimed, repeated: true}
+	}
+	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition. It
+	// cannot be one from before the member got its partitions if the member has since reported owning them.
+	reportedBefore := report.fingerprint() == m.reported || m.reported == 0
+	mayFollowError := r.q.RebalanceTimeoutMillis >= 0 || r.IsStreams()
+	report.repeated = report.present && mayFollowError && reportedBefore && !m.ownedRevoking
+	return report
+}
+
 func (r ownedReport) listsAny(grants []grant) bool {
 	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.owned, g.partition) })
 }

@@ -50,6 +50,7 @@ type Step struct {
 	Now, Wall kafka.Timestamp
 	// Session and Interval are the group's session timeout and heartbeat interval, in milliseconds.
 	Session, Interval kafka.Timestamp
+	Streams           StreamsSettings // apply instead if the group is a streams group
 	Metadata          Metadata
 	// Current is true if Metadata is at least as recent as everything that was loaded from the log. Only then is a
 	// topic that Metadata lacks known to be deleted.
@@ -107,6 +108,10 @@ func Unwritable() *Refusal {
 	return refuse(kafka.ErrCoordinatorNotAvailable, "the coordinator cannot write, for lack of disk space or of replicas: try again")
 }
 
+func memoryLimit() *Refusal {
+	return refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
+}
+
 // fault identifies a bug that a test injects on purpose, to check that the model test detects the bug.
 type fault uint8
 
@@ -122,4 +127,5 @@ const (
 	mutantFalseSuccess
 	mutantTimeoutsWrite
 	mutantGrantHeld
+	mutantTaskTwice
 )

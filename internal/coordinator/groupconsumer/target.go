@@ -3,8 +3,8 @@ package groupconsumer
 import (
 	"slices"
 
-	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupassignor"
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -43,7 +43,7 @@ func (p *targetState) schedule(at kafka.Timestamp) {
 // MetadataChanged schedules a new target assignment if a metadata change may affect the group. `topics` lists the
 // topics that were created, deleted or given more partitions. A nil list means that ACLs have changed.
 func (g *Group) MetadataChanged(s *Step, topics []string) {
-	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 })
+	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 || g.streams.uses(t) })
 	if subscribed || len(g.patterns) > 0 || topics == nil && g.classics > 0 {
 		g.plan.outdated = true
 		g.plan.schedule(s.Now + metadataPause)
@@ -57,6 +57,9 @@ type Job struct {
 	assignor string
 	patterns bool
 	members  []memberSnapshot
+	// topology and standbys are set for a streams group.
+	topology *streamstopology.Topology
+	standbys int
 }
 
 // HasPatterns reports whether the job has to match regex subscriptions against all topics, which may be slow.
@@ -67,15 +70,17 @@ type memberSnapshot struct {
 	member *member // used only to apply the result; the job must not read the member
 	id     string
 	profile
-	assigned []grant
-	target   []partition
+	assigned    []grant
+	target      []partition
+	taskOffsets []groupassignor.TaskOffset
 }
 
 // Result is the target assignment that a Job has computed.
 type Result struct {
-	job     *Job
-	targets [][]partition // each member's target, in the order of job.members
-	matched map[string]struct{}
+	job        *Job
+	targets    [][]partition // each member's target, in the order of job.members
+	matched    map[string]struct{}
+	resolution *streamstopology.Resolution // nil unless the group is a streams group
 }
 
 // Group returns the id of the group that the result belongs to.
@@ -96,7 +101,12 @@ func (g *Group) startJob(s *Step) *Job {
 	g.plan.running, g.plan.began = true, s.Now
 	job := &Job{group: g, version: g.plan.version, assignor: g.chosenAssignor(s), patterns: len(g.patterns) > 0}
 	for _, m := range g.deadlines {
-		job.members = append(job.members, memberSnapshot{member: m, id: m.id, profile: m.profile, assigned: m.assigned, target: m.target})
+		job.members = append(job.members,
+			memberSnapshot{member: m, id: m.id, profile: m.profile, assigned: m.assigned, target: m.target, taskOffsets: m.taskOffsets})
+	}
+	if g.streams != nil {
+		g.streams.standbys = s.Streams.Standbys
+		job.topology, job.standbys = g.streams.topology, s.Streams.Standbys
 	}
 	return job
 }
@@ -104,6 +114,9 @@ func (g *Group) startJob(s *Step) *Job {
 // chosenAssignor returns the assignor that most members request. On a tie, the assignor that comes first in
 // Settings.Assignors wins.
 func (g *Group) chosenAssignor(s *Step) string {
+	if g.streams != nil {
+		return taskAssignor
+	}
 	chosen := groupassignor.NameUniform
 	for i, name := range s.Assignors {
 		if i == 0 || g.assignors[name] > g.assignors[chosen] {
@@ -133,8 +146,10 @@ func (g *Group) Adopt(s *Step, r *Result) {
 		return
 	}
 	if len(moves) > 0 && !g.isTargetPending() {
-		s.Events = append(s.Events, clienthistory.Event{Kind: clienthistory.ByCoordinator, StartsRebalance: true,
-			Detail: "the subscribed topics, their partitions or their ACLs have changed"})
+		g.noteNewTarget(s)
+	}
+	if g.streams != nil {
+		g.adoptResolution(s, r.resolution)
 	}
 	raise := len(moves) > 0 && (g.plan.known || !g.Plants(mutantNoRaiseAfterLoad))
 	epoch := g.epoch

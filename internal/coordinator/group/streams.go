@@ -1,0 +1,26 @@
+package group
+
+import (
+	"fmt"
+
+	"holdfast/internal/coordinator/groupconsumer"
+	"holdfast/internal/protocol/kafka"
+)
+
+// DescribeStreams handles one group of a StreamsGroupDescribe request.
+func (c *Consumers) DescribeStreams(name string) Read[groupconsumer.StreamsDescription] {
+	read := Read[groupconsumer.StreamsDescription]{After: c.m.seq}
+	g, why := c.m.groups[name], "Group %s is not a streams group."
+	switch {
+	case g != nil && g.isStreams():
+		read.Value = g.consumer.DescribeStreams()
+		return read
+	case g == nil && !c.m.shares.owns(name):
+		why = "Group %s not found."
+	}
+	answer := &read.Value.Group
+	answer.Group, answer.ErrorCode, answer.ErrorMessage = name, int16(kafka.ErrGroupIDNotFound), new(fmt.Sprintf(why, name))
+	return read
+}
+
+func (g *group) isStreams() bool { return g.consumer != nil && g.consumer.IsStreams() }
