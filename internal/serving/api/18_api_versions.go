@@ -84,8 +84,10 @@ func (a *API) versions(version int16, withTelemetry bool) *wire.ApiVersionsRespo
 			out.SupportedFeatures = append(out.SupportedFeatures,
 				wire.ApiVersionsResponseSupportedFeature{Name: f.name, MinVersion: f.min, MaxVersion: f.max})
 		}
-		out.FinalizedFeatures = append(out.FinalizedFeatures,
-			wire.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+		if f.level > 0 {
+			out.FinalizedFeatures = append(out.FinalizedFeatures,
+				wire.ApiVersionsResponseFinalizedFeature{Name: f.name, MinVersionLevel: f.level, MaxVersionLevel: f.level})
+		}
 	}
 	out.FinalizedFeaturesEpoch = int64(image.Offset())
 	return &out

@@ -35,7 +35,7 @@ func ReservesResponse(c *Conn, key kafka.APIKey) bool {
 	switch key {
 	case wire.KeyProduce, wire.KeyFetch, wire.KeyShareFetch, wire.KeyShareAcknowledge, wire.KeyOffsetCommit,
 		wire.KeyJoinGroup, wire.KeySyncGroup, wire.KeyHeartbeat, wire.KeyConsumerGroupHeartbeat, wire.KeyShareGroupHeartbeat,
-		wire.KeySASLHandshake, wire.KeySASLAuthenticate:
+		wire.KeyStreamsGroupHeartbeat, wire.KeySASLHandshake, wire.KeySASLAuthenticate:
 		return false
 	}
 	return !wire.IsPrivate(key) && !isBroker(c) && !c.NeedsLogin() && !c.ExpectsRawToken()
@@ -79,7 +79,7 @@ func (a *API) listedBytes(key kafka.APIKey, version int16, body *requestHead) in
 		return a.o.Broker.ProducerMemory().Bytes
 	case wire.KeyListTransactions: // The coordinator keeps no total, so this assumes 100,000 ids.
 		return 100_000 * listedEntryBytes
-	case wire.KeyDescribeGroups, wire.KeyConsumerGroupDescribe, wire.KeyShareGroupDescribe:
+	case wire.KeyDescribeGroups, wire.KeyConsumerGroupDescribe, wire.KeyShareGroupDescribe, wire.KeyStreamsGroupDescribe:
 		return 2 * a.o.Coord.Held().Members
 	case wire.KeyOffsetFetch:
 		if body.namesTopicsOfOneGroup(version) {

@@ -88,6 +88,8 @@ func served() []handler {
 		{key: wire.KeyShareGroupDescribe, min: 1, max: 1, advertised: 1, order: Overlaps, begin: shareGroupDescribe},
 		{key: wire.KeyShareFetch, min: 1, max: 2, advertised: 1, order: Parks, begin: shareFetch},
 		{key: wire.KeyShareAcknowledge, min: 1, max: 2, advertised: 1, order: Overlaps, begin: shareAcknowledge},
+		{key: wire.KeyStreamsGroupHeartbeat, min: 0, max: 1, advertised: 0, order: Overlaps, begin: (*API).streamsGroupHeartbeat},
+		{key: wire.KeyStreamsGroupDescribe, min: 0, max: 1, advertised: 0, order: Overlaps, begin: streamsGroupDescribe},
 		{key: wire.KeyDescribeShareGroupOffsets, min: 0, max: 1, advertised: 0, order: Overlaps, begin: describeShareOffsets},
 		{key: wire.KeyAlterShareGroupOffsets, min: 0, max: 0, advertised: 0, order: Alone, begin: alterShareOffsets},
 		{key: wire.KeyDeleteShareGroupOffsets, min: 0, max: 0, advertised: 0, order: Alone, begin: deleteShareOffsets},

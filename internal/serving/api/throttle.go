@@ -67,7 +67,8 @@ func (r *Request) throttle() int32 {
 
 // strictSince holds the first version of each API whose clients understand THROTTLING_QUOTA_EXCEEDED. Requests of
 // older versions succeed, and the client is only throttled.
-var strictSince = map[kafka.APIKey]int16{wire.KeyCreateTopics: 6, wire.KeyCreatePartitions: 3, wire.KeyDeleteTopics: 5}
+var strictSince = map[kafka.APIKey]int16{wire.KeyCreateTopics: 6, wire.KeyCreatePartitions: 3, wire.KeyDeleteTopics: 5,
+	wire.KeyStreamsGroupHeartbeat: 0}
 
 // mayMutate charges the partitions that a command creates or deletes to the client's controller mutation quota. If
 // the quota is exhausted, it returns an error for the request versions in strictSince, and only throttles the
