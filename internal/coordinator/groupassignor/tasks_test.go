@@ -294,6 +294,25 @@ func TestTasks_FullStandbyMemberPassesTheTaskToItsProcess(t *testing.T) {
 	}
 }
 
+func TestTasks_TaskWithoutMemberChoosesFirst(t *testing.T) {
+	x, y, z := Task{0, 0}, Task{0, 1}, Task{0, 2}
+	g := TaskGroup{Subtopologies: []Subtopology{{3, true}}, Members: threadsOf(1, 1, 1)}
+	g.Members[0].Previous.Active = []Task{x, y}
+	g.Members[1].Previous.Standby = []Task{x, z}
+	if got := assignChecked(t, g); !slices.Equal(got[1].Active, []Task{z}) {
+		t.Errorf("result = %v, want %v on its standby's member", got, z)
+	}
+}
+
+func TestTasks_UnknownOffsetIsIgnored(t *testing.T) {
+	g := TaskGroup{Subtopologies: []Subtopology{{1, true}}, Members: threadsOf(1, 1)}
+	want := assignChecked(t, g)
+	g.Offsets = map[string][]TaskOffset{"p1": {{Task{0, 0}, -3}}}
+	if got := assignChecked(t, g); !reflect.DeepEqual(got, want) {
+		t.Errorf("result = %v, want %v", got, want)
+	}
+}
+
 func TestTasks_ProcessesTakeTurns(t *testing.T) {
 	got := assignChecked(t, TaskGroup{Subtopologies: []Subtopology{{2, true}}, Members: threadsOf(2, 2)})
 	if n := len(got[0].Active) + len(got[1].Active); n != 1 {
