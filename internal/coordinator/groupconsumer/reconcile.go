@@ -23,8 +23,11 @@ func (g *Group) advance(m *member, r ownedReport) currentAssignment {
 			return h
 		}
 		h.assigned, h.revoking = split(h.assigned, g.keptBy(m))
+		if len(h.revoking) > 0 && g.streams != nil {
+			return g.revokingTasks(m, h)
+		}
 		if len(h.revoking) > 0 && (!r.final || r.listsAny(h.revoking)) {
-			return g.withRolesChanged(m, h)
+			return h
 		}
 		h.revoking = nil
 		h.assigned = g.withUnowned(m, h.assigned, g.assignmentEpoch)
@@ -114,6 +117,8 @@ func (g *Group) reconcile(s *Step, m *member, p profile, r ownedReport, cameWith
 		g.freezeTarget(&next)
 	}
 	next.revocation = m.at(s.Now)
+	// Until a streams member has the response that revokes a task, it may be about to start the task, whatever it reports.
+	r.repeated = r.repeated || g.streams != nil && cameWith != m.epoch && !m.ownedRevoking
 	next.currentAssignment = g.advance(&next, r)
 	if next.epoch != m.epoch {
 		next.previous = cameWith
@@ -123,6 +128,7 @@ func (g *Group) reconcile(s *Step, m *member, p profile, r ownedReport, cameWith
 	if anew {
 		next.revocation = revocation{}
 		next.ownedRevoking = m.confirmed && !r.present
+		r.repeated = r.repeated || g.streams != nil
 	}
 	next.ownedRevoking = len(next.revoking) > 0 && (next.ownedRevoking || r.listsAll(next.revoking))
 	next.revocation = next.after(r, next.revoking, s.Now+min(s.sessionOf(m), kafka.Timestamp(p.rebalanceTimeout)))

@@ -128,4 +128,5 @@ const (
 	mutantTimeoutsWrite
 	mutantGrantHeld
 	mutantTaskTwice
+	mutantClosesStandby
 )

@@ -100,7 +100,7 @@ func (g *Group) For(s *Step, r *Request) (*Group, *Refusal) {
 		return nil, OtherProtocol()
 	case !g.streams.topology.Equal(r.streams.topology):
 		return nil, refuse(kafka.ErrInvalidRequest, "the group's members have another topology, or other settings of its internal "+
-			"topics: stop all instances of the application before you start the new version")
+			"topics: stop all instances of the application, and wait until their sessions have ended")
 	}
 	return g, nil
 }

@@ -56,7 +56,7 @@ func (g *Group) processHolds(m *member, p partition) bool {
 // keptBy returns what member m need not revoke: its target, and each standby task whose active role it is still waiting for.
 // Closing such a standby would discard a store that is in memory.
 func (g *Group) keptBy(m *member) []partition {
-	if g.streams == nil {
+	if g.streams == nil || g.Plants(mutantClosesStandby) {
 		return m.target
 	}
 	kept := slices.Clone(m.target)
@@ -71,20 +71,16 @@ func (g *Group) keptBy(m *member) []partition {
 	return sorted(kept)
 }
 
-// withRolesChanged gives member m, in the response that revokes a task, the other role of that task if the target has it.
-func (g *Group) withRolesChanged(m *member, h currentAssignment) currentAssignment {
-	if g.streams == nil {
-		return h
-	}
-	var changed []grant
+// revokingTasks completes the assignment in which member m begins to revoke tasks. The member gets the other role of such a
+// task at once if the target has it. It also gets the new epoch, so that its later heartbeats show that it has the response.
+func (g *Group) revokingTasks(m *member, h currentAssignment) currentAssignment {
+	h.assigned, h.epoch = slices.Clone(h.assigned), g.assignmentEpoch
 	for _, old := range h.revoking {
 		if p := m.otherRole(old.partition); has(m.target, p) && g.holders[p] == nil {
-			changed = append(changed, grant{p, g.assignmentEpoch})
+			h.assigned = append(h.assigned, grant{p, h.epoch})
 		}
 	}
-	if len(changed) > 0 {
-		h.assigned, h.epoch = sortedGrants(append(changed, h.assigned...)), g.assignmentEpoch
-	}
+	h.assigned = sortedGrants(h.assigned)
 	return h
 }
 
