@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -32,15 +33,16 @@ type logged struct {
 type rig struct {
 	isUnanswered bool // no leader says what lies behind an offset that is due
 
-	t         testing.TB
-	m         *Machine
-	now       kafka.Timestamp
-	log       []logged
-	committed Seq
-	calls     CallID
-	waiting   []Reply
-	answers   map[CallID]wire.Response
-	hold      bool // records are not committed until flush
+	t             testing.TB
+	m             *Machine
+	now           kafka.Timestamp
+	log           []logged
+	committed     Seq
+	calls         CallID
+	waiting       []Reply
+	answers       map[CallID]wire.Response
+	streamsAnswer any  // the last reply to a StreamsGroupHeartbeat, which is no wire.Response
+	hold          bool // records are not committed until flush
 }
 
 func newRig(t testing.TB, s Settings) *rig {
@@ -88,7 +90,12 @@ func (r *rig) release() {
 		if r.answers[reply.Call] != nil {
 			r.t.Fatalf("call %d is answered twice", reply.Call)
 		}
-		r.answers[reply.Call] = reply.Response.(wire.Response)
+		switch response := reply.Response.(type) {
+		case *groupconsumer.StreamsReply, *groupconsumer.Refusal:
+			r.streamsAnswer = response
+		default:
+			r.answers[reply.Call] = response.(wire.Response)
+		}
 	}
 	r.waiting = kept
 }

@@ -22,6 +22,9 @@ func reweigh(m *Machine) (w Weight) {
 		for each := g.first; each != nil; each = each.next {
 			held += memberBytes(each)
 		}
+		if g.consumer != nil {
+			held += int(g.consumer.Weight())
+		}
 		if held != g.held {
 			return Weight{Members: -1, Offsets: -1}
 		}

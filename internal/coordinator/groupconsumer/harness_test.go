@@ -56,6 +56,7 @@ const (
 // shard is a minimal coordinator with one group.
 type shard struct {
 	settings          Settings
+	streams           StreamsSettings
 	topics            topics
 	now               kafka.Timestamp
 	current, writable bool
@@ -67,12 +68,13 @@ type shard struct {
 
 func newShard(t topics) *shard {
 	settings := Settings{MaxSize: math.MaxInt32, Assignors: []string{"uniform", "range"}, Upgrade: true}
-	return &shard{settings: settings, topics: t, now: 1_000_000, current: true, writable: true, freeMemory: 1 << 40, g: New("g", 0)}
+	return &shard{settings: settings, streams: StreamsSettings{Session: session, Interval: interval}, topics: t, now: 1_000_000,
+		current: true, writable: true, freeMemory: 1 << 40, g: New("g", 0)}
 }
 
 func (c *shard) do(call func(s *Step)) {
 	s := &Step{
-		Settings: c.settings, Now: c.now, Wall: c.now, Session: session, Interval: interval, Metadata: c.topics,
+		Settings: c.settings, Now: c.now, Wall: c.now, Session: session, Interval: interval, Metadata: c.topics, Streams: c.streams,
 		Current: c.current, Writable: c.writable, Seq: effect.Seq(len(c.batches) + 1), Room: room, FreeMemory: c.freeMemory,
 	}
 	call(s)
@@ -146,6 +148,9 @@ func (c *shard) reload(t testing.TB) {
 func dump(g *Group) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, g.epoch)
+	if g.streams != nil {
+		fmt.Fprintln(&b, g.streams.isShutDown, g.streams.topology.Subtopologies)
+	}
 	for _, m := range g.ordered() {
 		h := m.currentAssignment
 		if h.leftForRestart {
@@ -236,5 +241,5 @@ func (c *shard) settle(t testing.TB, members ...*promptMember) {
 }
 
 func (c *shard) commit(id string, epoch int32, p partition) kafka.ErrorCode {
-	return c.g.CheckCommit(Commit{MemberID: id, Epoch: epoch, Partitions: slices.Values([]partition{p})})
+	return c.g.CheckCommit(Commit{MemberID: id, Epoch: epoch, Partitions: slices.Values([]partition{p}), Metadata: c.topics})
 }

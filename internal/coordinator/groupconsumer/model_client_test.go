@@ -19,6 +19,7 @@ type client struct {
 	classic      bool
 	topics       []string
 	pattern      string
+	process      string // set for a thread of a streams application; see model_streams_test.go
 
 	epoch    int32
 	reads    map[partition]int // partitions being consumed, each with its world.tenures number
@@ -26,12 +27,13 @@ type client struct {
 	reported []partition
 	said     []string // the subscribed topics last sent
 	repeat   bool
+	applying *[]partition // the assignment that a streams thread has begun to apply
 }
 
 // stop resets the client, as when its process exits or it loses its membership.
 func (c *client) stop() {
 	clear(c.reads)
-	c.epoch, c.told, c.reported = 0, nil, nil
+	c.epoch, c.told, c.reported, c.applying = 0, nil, nil, nil
 }
 
 func (c *client) holds() []partition {
@@ -57,6 +59,9 @@ func (c *client) request() *wire.ConsumerGroupHeartbeatRequest {
 func (c *client) beat(lost bool) error {
 	if c.classic {
 		return c.beatClassic(lost)
+	}
+	if c.process != "" {
+		return c.beatStreams(lost)
 	}
 	p, after, no := c.w.heartbeat(c.request())
 	c.said, c.reported, c.repeat = c.topics, c.holds(), lost || no != nil
@@ -143,9 +148,15 @@ func (c *client) beatClassic(lost bool) error {
 
 // follow makes the client consume its latest assignment, and checks that no other client consumes those partitions.
 func (c *client) follow() error {
-	w := c.w
-	maps.DeleteFunc(c.reads, func(p partition, _ int) bool { return !has(c.told, p) })
-	for _, p := range c.told {
+	w, told := c.w, c.told
+	if c.process != "" {
+		if c.applying == nil {
+			return nil
+		}
+		told, c.applying = *c.applying, nil
+	}
+	maps.DeleteFunc(c.reads, func(p partition, _ int) bool { return !has(told, p) })
+	for _, p := range told {
 		if nameOf(p.TopicID) == "t-secret" {
 			return fmt.Errorf("%s is given a topic that it may not describe", c.id)
 		}
@@ -154,6 +165,9 @@ func (c *client) follow() error {
 		}
 		if slices.ContainsFunc(w.clients, func(other *client) bool { return other.reads[p] != 0 }) {
 			return errors.New("two clients read one partition")
+		}
+		if c.process != "" && c.processHasOtherRole(p) {
+			return errors.New("a process has a task twice")
 		}
 		w.tenures++
 		c.reads[p], w.latest[p] = w.tenures, w.tenures
@@ -169,9 +183,18 @@ func (c *client) commit() error {
 		return nil
 	}
 	p := reads[w.random.IntN(len(reads))]
-	id, epoch, tenure := c.id, c.epoch, c.reads[p]
+	id, epoch, tenure, real := c.id, c.epoch, c.reads[p], p
+	if c.process != "" {
+		if isStandby(p) {
+			return nil
+		}
+		real.TopicID = idOf(sources[taskOf(p).Subtopology])
+	}
 	w.late = append(w.late, func() error {
-		if w.commit(id, epoch, p) == kafka.ErrNone && w.latest[p] > tenure {
+		if w.topics.Name(real.TopicID) == "" && c.process != "" { // The broker refuses a commit to an unknown topic.
+			return nil
+		}
+		if w.commit(id, epoch, real) == kafka.ErrNone && w.latest[p] > tenure {
 			return errors.New("an old commit takes the group back")
 		}
 		return nil
@@ -190,6 +213,10 @@ func (c *client) fetch() error {
 }
 
 func (c *client) resubscribe() error {
+	if c.process != "" {
+		c.w.streams.Standbys = c.w.random.IntN(3)
+		return nil
+	}
 	c.topics = [][]string{{"t-a"}, {"t-b"}, {"t-a", "t-b"}}[c.w.random.IntN(3)]
 	return nil
 }
@@ -197,6 +224,10 @@ func (c *client) resubscribe() error {
 // leave ends the client's membership. A static member returns under a new member ID.
 func (c *client) leave() error {
 	c.stop()
+	if c.process != "" {
+		c.leaveStreams()
+		return nil
+	}
 	q := beating(c.id, epochLeave)
 	if c.classic {
 		c.w.do(func(s *Step) { _ = c.w.g.Leave(s, c.id, nil) }) // the client leaves regardless of the response
@@ -219,7 +250,13 @@ func (c *client) joinLate() error {
 	}
 	first := *c
 	first.epoch, first.reads, first.told = 0, nil, nil
-	if _, _, no := c.w.heartbeat(first.request()); no != nil && no.Code != kafka.ErrCoordinatorNotAvailable {
+	var no *Refusal
+	if c.process != "" {
+		_, _, no = c.w.streamsHeartbeat(first.streamsRequest())
+	} else {
+		_, _, no = c.w.heartbeat(first.request())
+	}
+	if no != nil && no.Code != kafka.ErrCoordinatorNotAvailable {
 		return no
 	}
 	return nil

@@ -74,6 +74,9 @@ func (w *world) check() error {
 		return fmt.Errorf("group epoch %d, assignment epoch %d, %d members", g.epoch, g.assignmentEpoch, len(g.members))
 	}
 	held, weight := 0, int64(0)
+	if g.streams != nil {
+		weight = g.streams.weight()
+	}
 	for _, m := range g.members {
 		if m.epoch > g.assignmentEpoch {
 			return fmt.Errorf("%s has epoch %d, above the assignment epoch %d", m.id, m.epoch, g.assignmentEpoch)
@@ -134,6 +137,9 @@ func (w *world) checkTarget(before map[*member][]partition) error {
 // wanted returns the partitions that a subscription should get. The only pattern matches t-b, and also t-secret,
 // which no client may describe.
 func (w *world) wanted(names []string, pattern string) (list []partition) {
+	if w.isStreams() {
+		return w.activeTasks()
+	}
 	if pattern != "" {
 		names = append(slices.Clone(names), "t-b")
 	}
@@ -268,7 +274,11 @@ func (w *world) pause(dead *client) error {
 // converge stops all faults, and checks that the clients end up consuming exactly what they subscribe to.
 func (w *world) converge() error {
 	w.late = nil
-	for range 14 {
+	rounds := 14
+	if w.isStreams() { // A thread needs two rounds to apply and report an assignment.
+		rounds *= 2
+	}
+	for range rounds {
 		w.now += session / 8
 		err := errors.Join(w.catchUp(), w.work(), w.work())
 		for _, c := range w.clients {
@@ -277,6 +287,9 @@ func (w *world) converge() error {
 		if err != nil {
 			return err
 		}
+	}
+	if w.isStreams() {
+		return w.checkTasksInTheEnd()
 	}
 	var read, wanted []partition
 	for _, c := range w.clients {
@@ -296,8 +309,12 @@ func (w *world) converge() error {
 }
 
 func explore(first, seeds uint64, apply func(*Replay, effect.Record) error) error {
+	return exploreWorlds(first, seeds, func(seed uint64) *world { return newWorld(seed, apply) })
+}
+
+func exploreWorlds(first, seeds uint64, begin func(seed uint64) *world) error {
 	for seed := first; seed < first+seeds; seed++ {
-		w := newWorld(seed, apply)
+		w := begin(seed)
 		for step := range 300 {
 			if err := w.act(); err != nil {
 				return fmt.Errorf("seed %d, step %d: %w", seed, step, err)
