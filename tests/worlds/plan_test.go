@@ -52,6 +52,7 @@ func features() []feature {
 		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},
 		{name: "claims", needs: "backups", begin: beginClaims},
 		{name: "balancing", needsThree: true, prepare: balancingSettings, begin: beginBalancing},
+		{name: "streams-groups", prepare: streamsGroupSettings, begin: beginStreamsGroups},
 	}
 }
 
