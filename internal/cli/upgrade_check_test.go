@@ -102,7 +102,7 @@ func TestUpgradeCheck_Levels(t *testing.T) {
 func TestClusterUpgrade(t *testing.T) {
 	addr, level := levelled(t, 34, 35, 35, 35)
 	hf(t, "", "cluster", "upgrade", "-b", addr, "--dry-run").want(t, 0, "Level 35 brings:", "the way back to 0.7.0",
-		"nothing was changed")
+		"streams groups", "nothing was changed")
 	hf(t, "", "cluster", "upgrade", "-b", addr).want(t, 2, "can go back to a version that does not know level 35", "--yes")
 	if got := level.Load(); got != 34 {
 		t.Fatalf("level %d without a yes", got)

@@ -4,7 +4,7 @@ package config
 const (
 	notReplicated  = "brokers choose this limit for their connections themselves"
 	votersAgree    = "the brokers in bootstrap choose the voters themselves"
-	stickyOnly     = "streams groups have one assignor, sticky, without warm-up tasks or rack tags"
+	stickyOnly     = "streams groups have one built-in assignor, which needs no tuning and has no warm-up tasks or rack tags"
 	noAssignor     = "in a share group every member gets every partition of its topics"
 	withOffsets    = "the state of share groups is stored in the internal topic of consumer groups"
 	madeByHand     = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"

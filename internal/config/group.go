@@ -28,6 +28,10 @@ var groupIndex = newIndex([]Key{
 		Doc: "Kafka's shortest time between two assignments of a share group."},
 	{Name: "streams.assignment.interval.ms", Type: Int, Default: "1000", Rule: atLeast(0), Dynamic: true, Ignored: ownAssignments,
 		Doc: "Kafka's shortest time between two assignments of a streams group."},
+	{Name: "streams.assignor.name", Type: String, Default: "sticky", Dynamic: true, Ignored: stickyOnly,
+		Doc: "The assignor that Kafka uses for a streams group."},
+	{Name: "streams.rack.aware.assignment.tags", Type: List, Dynamic: true, Ignored: stickyOnly,
+		Doc: "The client tags by which Kafka spreads the standby tasks of a streams group."},
 }, shareGroupTable, streamsGroupTable)
 
 const ownAssignments = "the coordinator decides by itself when it computes an assignment"
@@ -183,8 +187,10 @@ func unknownGroupKey(name string) *ValueError {
 		return &ValueError{Key: name, Cause: "a consumer sets that itself; a share group has " + ShareResetKey}
 	case name == "share.assignor.offload.enable":
 		return &ValueError{Key: name, Cause: "not supported: " + noAssignor}
-	case name == "consumer.assignor.offload.enable":
+	case name == "consumer.assignor.offload.enable", name == "streams.assignor.offload.enable":
 		return &ValueError{Key: name, Cause: "not supported: " + ownAssignments}
+	case name == "streams.num.warmup.replicas", name == "streams.acceptable.recovery.lag", name == "streams.task.offset.interval.ms":
+		return &ValueError{Key: name, Cause: "not supported: " + stickyOnly}
 	}
 	return groupIndex.unknown("group", name)
 }

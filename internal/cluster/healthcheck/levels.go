@@ -6,7 +6,8 @@ import "holdfast/internal/cluster/meta"
 // any other level.
 func LevelFeatures(level int) []string {
 	if level == int(meta.LevelRelease080) {
-		return []string{"erasures that also reach the backups", "the end of the way back to 0.7.0"}
+		return []string{"erasures that also reach the backups", "streams groups (group.protocol=streams) and their settings",
+			"the end of the way back to 0.7.0"}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
 )
 
@@ -31,6 +32,10 @@ func (p *restorePlanner) missingGroupSettings(records []meta.Record) (groups []c
 // listGroupSettings returns the commands that restore the missing settings of all groups. It cannot be limited to
 // the restored topics, because a restore point does not show which topics a group will read next.
 func (p *restorePlanner) listGroupSettings(records []meta.Record) (commands []controller.Command) {
+	if p.image.FeatureLevel() < meta.LevelRelease080 { // The controller would refuse a group's other settings with these.
+		p.warnOfGroupSettings(slices.DeleteFunc(slices.Clone(records), func(r meta.Record) bool { return !isStreamsSetting(r) }))
+		records = slices.DeleteFunc(slices.Clone(records), isStreamsSetting)
+	}
 	groups := p.missingGroupSettings(records)
 	p.GroupSettings = len(groups)
 	for some := range slices.Chunk(groups, accessAtOnce) {
@@ -39,8 +44,13 @@ func (p *restorePlanner) listGroupSettings(records []meta.Record) (commands []co
 	return commands
 }
 
-// warnOfGroupSettings warns of missing group settings instead of restoring them. It is used in the cluster that
-// made the restore point, where a user has since removed those settings, perhaps on purpose.
+func isStreamsSetting(record meta.Record) bool {
+	r, ok := record.(*meta.Config)
+	return ok && config.IsStreamsKey(r.Key)
+}
+
+// warnOfGroupSettings warns of missing group settings instead of restoring them. In the cluster that made the
+// restore point, for example, a user has since removed those settings, perhaps on purpose.
 func (p *restorePlanner) warnOfGroupSettings(records []meta.Record) {
 	for _, g := range p.missingGroupSettings(records) {
 		command := shell.Holdfast("group config set", g.Resource.Name)

@@ -16,7 +16,6 @@ package api
 //   - Holdfast's commands also get the defaults that Kafka omits, which `cluster config get` shows.
 //   - tests/compat/settings/testdata/differences.txt lists the differences of single settings.
 //   - Broker loggers are listed without settings; client metrics have none.
-//   - A group has no settings of streams groups.
 
 import (
 	"context"

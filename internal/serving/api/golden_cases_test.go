@@ -616,7 +616,7 @@ var differences = append([]difference{
 	{"32_describe_configs", "this broker", "Resources[1].Configs[group.share.max.record.lock.", "not every client can renew a lock"},
 	{"32_describe_configs", "a group", "Resources[g].Configs[errors.deadletterqueue.", "Kafka has them from 4.4 on"},
 	{"32_describe_configs", "", "Resources[t].Configs[errors.deadletterqueue.", "Kafka has it from 4.4 on"},
-	{"32_describe_configs", "a group", "Resources[g].Configs[streams.", "there are no streams groups"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[streams.assignment.", "the coordinator decides when it assigns"},
 	{"32_describe_configs", "client metrics", "Resources[m].Configs", "client metrics are not supported"},
 	{"32_describe_configs", "no such topic", "Resources[nothing].ErrorMessage", "we say why"},
 	{"32_describe_configs", "all brokers", "Resources[].Configs", noELR},
