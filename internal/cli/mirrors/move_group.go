@@ -112,9 +112,6 @@ func writeMoves(p *page, moves []cutover.GroupMigration, wide bool) {
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
 		}
-		if m.Streams {
-			p.Line("warning: group %s is a streams group. %s.", m.Group, cutover.StreamsFix)
-		}
 		writeRedeliveriesFromSource(p, m.Redelivery)
 	}
 	writeChanges(p, moves, nil)

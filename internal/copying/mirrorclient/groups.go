@@ -138,16 +138,18 @@ func takeCommits(into *mirrorsource.Group, g kmsg.OffsetFetchResponseGroup) {
 // other group counts as having one member unless its state is Empty or Dead.
 func (s *Source) countMembers(ctx context.Context, listed listing.GroupList, groups map[string]*mirrorsource.Group) error {
 	const what = "ask the source for the members of groups"
-	var newer []string // non-empty groups that use the consumer protocol (KIP-848)
+	var newer []string              // non-empty groups that use the consumer protocol (KIP-848)
+	streams := map[int32][]string{} // non-empty streams groups, by coordinator
 	for name, into := range groups {
 		g := listed.ByName[name]
-		into.Streams = strings.EqualFold(g.GroupType, "streams")
 		if slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
 			continue
 		}
 		into.Members = 1
 		if strings.EqualFold(g.GroupType, "consumer") {
 			newer = append(newer, name)
+		} else if strings.EqualFold(g.GroupType, "streams") {
+			streams[g.Coordinator] = append(streams[g.Coordinator], name)
 		}
 	}
 	slices.Sort(newer)
@@ -168,6 +170,9 @@ func (s *Source) countMembers(ctx context.Context, listed listing.GroupList, gro
 		}
 	}
 	s.findSubscriptions(ctx, groups, newer)
+	for _, coordinator := range slices.Sorted(maps.Keys(streams)) {
+		s.findSourceTopics(ctx, groups, coordinator, slices.Sorted(slices.Values(streams[coordinator])))
+	}
 	return nil
 }
 
@@ -199,6 +204,26 @@ func (s *Source) findSubscriptions(ctx context.Context, groups map[string]*mirro
 				groups[g.Group].Subscribed = topicsOf(g.Members)
 			}
 		}
+	}
+}
+
+// findSourceTopics is findSubscriptions for the streams groups of one coordinator, which Kafka describes only in
+// StreamsGroupDescribe. They subscribe to the source topics and repartition topics of their topologies.
+func (s *Source) findSourceTopics(ctx context.Context, groups map[string]*mirrorsource.Group, coordinator int32, names []string) {
+	answer, err := (&kmsg.StreamsGroupDescribeRequest{Groups: names}).RequestWith(ctx, s.client.Broker(int(coordinator)))
+	for i := 0; err == nil && i < len(answer.Groups); i++ {
+		g := &answer.Groups[i]
+		if g.ErrorCode != 0 || g.Topology == nil || groups[g.Group] == nil {
+			continue
+		}
+		topics := groups[g.Group].Subscribed
+		for _, part := range g.Topology.Subtopologies {
+			topics = append(topics, part.SourceTopics...)
+			for _, t := range part.RepartitionSourceTopics {
+				topics = append(topics, t.Topic)
+			}
+		}
+		groups[g.Group].Subscribed = slices.Compact(slices.Sorted(slices.Values(topics)))
 	}
 }
 

@@ -131,9 +131,7 @@ type Group struct {
 	// Subscribed holds the topics that the members of a consumer group subscribe to. It is empty if the group has
 	// no members, or if some member does not report its topics.
 	Subscribed []string `json:"subscribed,omitzero"`
-	// Streams is true if the group is a streams group.
-	Streams bool   `json:"streams,omitzero"`
-	Error   *Error `json:"error,omitzero"` // set if some of the group's offsets could not be read
+	Error      *Error   `json:"error,omitzero"` // set if some of the group's offsets could not be read
 	// Pending holds the topics in which an open transaction has pending offsets of the group. If Pending is not
 	// empty, Error refers only to these topics.
 	Pending []string `json:"pending,omitzero"`

@@ -246,7 +246,7 @@ const usualMetadataMax = 4096
 // checkGroups adds findings about the source's groups. `topics` must be sorted. `here` maps each local group to
 // whether it has members.
 func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here map[string]bool) {
-	var hidden, split, taken, sharing, wordy, streams []string
+	var hidden, split, taken, sharing, wordy []string
 	moving, running := 0, 0
 	for _, g := range groups {
 		inside := 0
@@ -258,9 +258,6 @@ func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here 
 			if _, chosen := slices.BinarySearch(topics, x.Topic); chosen {
 				inside++
 			}
-		}
-		if g.Streams && inside > 0 {
-			streams = append(streams, g.Name)
 		}
 		if g.Error != nil && len(g.Pending) == 0 {
 			hidden = append(hidden, g.Name)
@@ -291,8 +288,6 @@ func (r *Report) checkGroups(groups []mirrorsource.Group, topics []string, here 
 	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups",
 		Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Fix: "Give offset.metadata.max.bytes here the value that it has at the source"})
-	r.addIfAny(finding.Finding{Severity: finding.Problem, Subject: "groups", Text: "these are streams groups", Names: streams,
-		Fix: StreamsFix})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
 	r.addIfAny(finding.Finding{Severity: finding.Warning, Subject: "groups", Text: "these also read topics that are not copied",
 		Names: split,

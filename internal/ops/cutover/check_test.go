@@ -28,12 +28,11 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 	}
 }
 
-func TestCheck_NamesStreamsGroupsAndIsNotMisledByABusyOne(t *testing.T) {
+func TestCheck_IsNotMisledByABusyGroup(t *testing.T) {
 	var r Report
-	r.checkGroups([]mirrorsource.Group{{Name: "busy", Pending: []string{"t"}, Error: &mirrorsource.Error{}},
-		{Name: "words", Streams: true, Commits: []mirrorsource.Commit{{Topic: "t"}}}}, []string{"t"}, nil)
-	if len(r.Findings) != 1 || r.Findings[0].Fix != StreamsFix || r.Findings[0].Names[0] != "words" {
-		t.Errorf("%+v", r.Findings)
+	r.checkGroups([]mirrorsource.Group{{Name: "busy", Pending: []string{"t"}, Error: &mirrorsource.Error{}}}, []string{"t"}, nil)
+	if len(r.Findings) != 1 || !strings.HasPrefix(r.Findings[0].Text, "1 have offsets in these topics") {
+		t.Errorf("findings = %+v, want only the count of groups", r.Findings)
 	}
 }
 

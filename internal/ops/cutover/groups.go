@@ -39,10 +39,8 @@ type GroupMigration struct {
 	// Redelivery says which jobs a share group gets again. It is empty in a promotion, where
 	// PromotionPlan.Redeliveries holds the results.
 	Redelivery mirrorsource.Redelivery `json:"redelivery,omitzero"`
-	// Streams is true if the group is a streams group at the source. It becomes a consumer group in this cluster.
-	Streams bool                `json:"streams,omitzero"`
-	Share   bool                `json:"share,omitzero"`
-	Error   *mirrorsource.Error `json:"error,omitzero"`
+	Share      bool                    `json:"share,omitzero"`
+	Error      *mirrorsource.Error     `json:"error,omitzero"`
 }
 
 // Change describes one committed offset that is adjusted or dropped during a migration.
@@ -69,9 +67,6 @@ var changeTexts = map[resume.Reason]string{
 func (c Change) String() string {
 	return fmt.Sprintf("%s: %s", at(c.Topic, c.Partition), fmt.Sprintf(changeTexts[c.Kind], c.From, c.To))
 }
-
-// StreamsFix is the advice for migrating a streams group, a group type that Holdfast does not support.
-const StreamsFix = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
 func byName(a, b mirrorsource.Group) int { return strings.Compare(a.Name, b.Name) }
 
@@ -143,7 +138,7 @@ func (c topicSet) end(x mirrorsource.Commit) kafka.Offset {
 
 // migrationOf returns a group's migration with the source's offsets, which resumeGroups then adjusts.
 func (c topicSet) migrationOf(g mirrorsource.Group) GroupMigration {
-	m := GroupMigration{Group: g.Name, Offsets: c.commitsOf(g), Streams: g.Streams, Share: g.IsShare()}
+	m := GroupMigration{Group: g.Name, Offsets: c.commitsOf(g), Share: g.IsShare()}
 	for _, x := range g.Commits {
 		if c[x.Topic].Name == "" || c.end(x) == kafka.NoOffset {
 			m.Left = append(m.Left, x.Topic)
