@@ -92,8 +92,9 @@ func groupsActionOf(line options.Line) (action string, err error) {
 	}
 	switch action = line.Among(actions...)[0]; action {
 	case "list":
-		return action, cmp.Or(line.Exclude(action, "group", "topic"), checkFilter(line, "type", "classic", "consumer"),
-			checkFilter(line, "state", "stable", "empty", "dead", "preparingrebalance", "completingrebalance", "assigning", "reconciling"))
+		return action, cmp.Or(line.Exclude(action, "group", "topic"), checkFilter(line, "type", "classic", "consumer", "streams"),
+			checkFilter(line, "state", "stable", "empty", "dead", "preparingrebalance", "completingrebalance", "assigning", "reconciling",
+				"notready"))
 	case "describe":
 		err = cmp.Or(line.Exclude(action, "topic"), line.Exclude("state", "members", "offsets"), line.Exclude("members", "offsets"))
 		if line.Value("state") != "" {
@@ -127,15 +128,15 @@ func checkFilter(line options.Line, option string, valid ...string) error {
 }
 
 // groupTypes maps the group types that the tool lists to their display names; share groups are excluded. Brokers
-// that predate group types report "".
-var groupTypes = map[string]string{"classic": "Classic", "consumer": "Consumer", "": "Unknown"}
+// that predate group types report "". Unlike Kafka's tool, this one also lists streams groups.
+var groupTypes = map[string]string{"classic": "Classic", "consumer": "Consumer", "streams": "Streams", "": "Unknown"}
 
 func (c *groupsCall) consumerGroups(ctx context.Context) ([]kmsg.ListGroupsResponseGroup, error) {
 	q := kmsg.NewPtrListGroupsRequest()
 	q.StatesFilter, q.TypesFilter = filterOf(c.line, "state"), filterOf(c.line, "type")
 	found, err := c.listGroups(ctx, q)
 	return slices.DeleteFunc(found, func(g kmsg.ListGroupsResponseGroup) bool {
-		return groupTypes[strings.ToLower(g.GroupType)] == "" || g.ProtocolType != "" && g.ProtocolType != "consumer"
+		return groupTypes[strings.ToLower(g.GroupType)] == "" || !slices.Contains([]string{"", "consumer", "streams"}, g.ProtocolType)
 	}), err
 }
 

@@ -49,7 +49,7 @@ the output includes the command that plans a reset to them.
 While a transaction is open, read_committed consumers stop at STABLE, the last stable
 offset. STABLE-LAG counts up to there, and the transaction is named with its age.
 
-For group.protocol=consumer, each member is shown with its CURRENT and its TARGET
+For group.protocol=consumer or streams, each member is shown with its CURRENT and its TARGET
 partitions. A member that delays the rebalance, because it has not yet released a partition, is
 named.
 
@@ -282,8 +282,11 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 }
 
 func protocolText(g lag.Group) string {
-	if g.Type == lag.Consumer {
+	switch g.Type {
+	case lag.Consumer:
 		return fmt.Sprintf("consumer (KIP-848), group epoch %d", g.Epoch)
+	case lag.Streams:
+		return fmt.Sprintf("streams (KIP-1071), group epoch %d", g.Epoch)
 	}
 	return "classic"
 }
@@ -317,7 +320,7 @@ func (a *app) printMembers(out io.Writer, g lag.Group, wide bool) error {
 		return nil
 	}
 	fmt.Fprintln(out)
-	if g.Type == lag.Consumer {
+	if g.Type == lag.Consumer || g.Type == lag.Streams {
 		return a.printAssignments(g, wide)
 	}
 	var grid [][]any

@@ -21,7 +21,7 @@ import (
 type listedGroup struct {
 	Group       string `json:"group"`
 	State       string `json:"state"`
-	Type        string `json:"type"` // classic, consumer (KIP-848) or share
+	Type        string `json:"type"` // classic, consumer (KIP-848), streams or share
 	Protocol    string `json:"protocol_type"`
 	Coordinator int32  `json:"coordinator"`
 	Lag         int64  `json:"lag"` // records; -1: unknown
@@ -32,8 +32,8 @@ type listedGroup struct {
 	IsStuck  bool            `json:"stuck,omitempty"`
 }
 
-// groupStates are those of both protocols, of the classic one, and of the consumer protocol.
-var groupStates = []string{"Stable", "Empty", "Dead", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}
+// groupStates are those of all protocols, of the classic one, of the newer ones, and of streams groups.
+var groupStates = []string{"Stable", "Empty", "Dead", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady"}
 
 const groupListLong = `LAG counts offsets, and so also the marker that ends each transaction: "holdfast group describe"
 looks at the records, and explains the columns of share groups.`

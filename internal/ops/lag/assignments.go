@@ -52,7 +52,7 @@ func (a Assignment) Partitions() (list []TopicPartition) {
 
 // Reconciling holds the current and the target assignment of a member of a KIP-848 consumer group.
 type Reconciling struct {
-	Protocol string     `json:"protocol"` // Protocol is the group protocol that this member uses: Classic or Consumer.
+	Protocol string     `json:"protocol"` // Protocol is this member's group protocol: Classic, Consumer or Streams.
 	Epoch    int32      `json:"member_epoch"`
 	Current  Assignment `json:"assignment"`
 	Target   Assignment `json:"target_assignment"`
@@ -65,6 +65,10 @@ type Reconciling struct {
 // revokingTag is the number of Holdfast's tagged field in a ConsumerGroupDescribe member. The field says for how
 // many milliseconds the member has had partitions to revoke.
 const revokingTag = 100
+
+// streamsAssignor identifies a streams group in a ConsumerGroupDescribe response, which has no field for the type.
+// Holdfast describes such a group as a consumer group with this assignor, which real consumer groups cannot have.
+const streamsAssignor = "sticky"
 
 // findAssignments adds the state, members and assignments from ConsumerGroupDescribe to the KIP-848 groups in the
 // list. Other groups are left unchanged. It returns the lookups that failed.
@@ -103,9 +107,12 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Faile
 // response.
 func (g *Group) applyDescription(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.Type, g.State, g.Assignor, g.Epoch, g.Members = Consumer, d.State, d.AssignorName, d.Epoch, []Member{}
+	if d.AssignorName == streamsAssignor {
+		g.Type = Streams
+	}
 	for i := range d.Members {
 		m := &d.Members[i]
-		r := &Reconciling{Protocol: Consumer, Epoch: m.MemberEpoch, Current: assignmentOf(m.Assignment),
+		r := &Reconciling{Protocol: g.Type, Epoch: m.MemberEpoch, Current: assignmentOf(m.Assignment),
 			Target: assignmentOf(m.TargetAssignment), ReleasingMs: -1}
 		if m.MemberType == 0 {
 			r.Protocol = Classic

@@ -180,6 +180,10 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		}
 	case Rebalancing:
 		x.Summary = "The group is rebalancing: " + records + " in partitions that have no owner yet"
+		if g.State == "NotReady" {
+			x.Summary = "The streams group is not ready: " + records + " in partitions that have no owner yet"
+			x.Remedy = "A topic of the topology is missing, or has the wrong number of partitions. The application's log names it."
+		}
 		x.observeUnowned(g, c)
 	case Unassigned:
 		x.Summary = "No member is assigned partitions with " + units.Plural(c.Records, "unread record")

@@ -26,6 +26,7 @@ const Unknown = -1
 const (
 	Classic  = "classic"
 	Consumer = "consumer" // Consumer is a group that uses the consumer protocol of KIP-848.
+	Streams  = "streams"  // Streams is a Kafka Streams application that uses the streams protocol of KIP-1071.
 	Share    = sharesettings.Type
 )
 
@@ -34,7 +35,7 @@ const (
 type Group struct {
 	Group       string   `json:"group"`
 	State       string   `json:"state"`
-	Type        string   `json:"type"`                  // Type is Classic, Consumer or Share.
+	Type        string   `json:"type"`                  // Type is Classic, Consumer, Streams or Share.
 	Epoch       int32    `json:"group_epoch,omitempty"` // Epoch is the group epoch. Classic groups have none.
 	Protocol    string   `json:"protocol_type"`
 	Assignor    string   `json:"assignor"`
@@ -102,7 +103,7 @@ type Member struct {
 	Host         string   `json:"host"`
 	Partitions   int      `json:"partitions"`
 	Topics       []string `json:"topics,omitempty"` // Topics are the subscribed topics. They are set only in share groups.
-	*Reconciling          // Reconciling is nil unless the group's type is Consumer.
+	*Reconciling          // Reconciling is nil unless the group's type is Consumer or Streams.
 }
 
 // TopicPartition identifies a partition by topic name and number.

@@ -86,7 +86,7 @@ func (s Source) ListNames(ctx context.Context, timeout time.Duration, states ...
 		list[i] = failedGroup(name, errNoAnswer)
 		g, listed := &list[i], found.ByName[name]
 		g.State, g.Protocol, g.Coordinator = listed.GroupState, listed.ProtocolType, listed.Coordinator
-		if kind := strings.ToLower(listed.GroupType); kind == Consumer || kind == Share {
+		if kind := strings.ToLower(listed.GroupType); kind == Consumer || kind == Streams || kind == Share {
 			g.Type = kind
 		}
 	}
