@@ -47,7 +47,8 @@ func TestTopics_LifeOfOne(t *testing.T) {
 func TestHealthChecks(t *testing.T) {
 	s := start(t, brokertest.LoopbackOptions{})
 	s.run("kafka-broker-api-versions $B").ends(0, s.address+" (id: 1 rack: null isFenced: false) -> (\n\tProduce(0): 0 to ",
-		"\tShareFetch(78): 1 to 2 [usable: 2],\n", "\tStreamsGroupHeartbeat(88): UNSUPPORTED,\n", "\n)\n")
+		"\tShareFetch(78): 1 to 2 [usable: 2],\n", "\tStreamsGroupHeartbeat(88): 0 to 1 [usable: 1],\n",
+		"\tAddRaftVoter(80): UNSUPPORTED,\n", "\n)\n")
 	m, err := s.Admin.BrokerMetadata(t.Context())
 	if err != nil {
 		t.Fatal(err)

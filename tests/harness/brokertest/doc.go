@@ -24,7 +24,7 @@
 //	node.go                   one broker with options that the test chooses
 //	conn.go                   clients and raw requests
 //	topics.go, records.go     topics, replicas and their records
-//	groups.go                 consumer groups
+//	groups.go, streams.go     consumer groups, and a member of a streams group
 //	settings.go, quorum.go    cluster settings, security, feature levels and voters
 //	reports.go                status, health checks and metrics
 //	disk.go, recovery.go      disk faults and forced recoveries
