@@ -30,7 +30,8 @@
 //     no such result moves fewer active tasks.
 //  2. An active task that must move goes to the first of these that has room: another thread of its process, a
 //     member with its standby, a thread of that member's process, the process with the highest reported offset,
-//     and the member with the fewest tasks of its subtopology.
+//     and the member with the fewest tasks of its subtopology. A stateless task first goes to a member that lacks its
+//     share of that subtopology.
 //  3. A stateful task has the configured number of standbys, or one in every other process if those are too few.
 //     No process holds a task twice.
 //  4. A standby moves only to a member that has at least two tasks fewer, counting both roles. In the result, no

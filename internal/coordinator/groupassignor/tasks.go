@@ -191,6 +191,9 @@ func (p *taskPlan) assignActive() {
 	for _, list := range [][]candidate{p.lastStandby, standbyProcess, p.reported} {
 		p.place(slices.DeleteFunc(slices.Clone(list), func(c candidate) bool { return p.tasks[c.task].active >= 0 }))
 	}
+	// Stateless tasks move for free. Without their share, a process that has all state would get only stateful tasks.
+	isStateful := func(c candidate) bool { return p.Subtopologies[p.tasks[c.task].Subtopology].Stateful }
+	p.placeRound(slices.DeleteFunc(slices.Clone(anywhere), isStateful), 0)
 	for _, list := range [][]candidate{p.widen(p.lastActive), p.lastStandby, standbyProcess, p.reported, anywhere} {
 		p.place(slices.Clone(list))
 	}
@@ -217,15 +220,19 @@ func (p *taskPlan) isSettled(c candidate) bool {
 func (p *taskPlan) place(list []candidate) {
 	for round := range 3 {
 		list = slices.DeleteFunc(list, p.isSettled)
-		for rest := list; len(rest) > 0; {
-			s := p.tasks[rest[0].task].Subtopology
-			tasks := p.tasks[p.first[s]:][:p.Subtopologies[s].Tasks]
-			p.countSame(tasks, 1)
-			for ; len(rest) > 0 && rest[0].task < p.first[s]+len(tasks); rest = rest[1:] {
-				p.move(rest[0], round, len(tasks)/len(p.threads))
-			}
-			p.countSame(tasks, -1)
+		p.placeRound(list, round)
+	}
+}
+
+func (p *taskPlan) placeRound(list []candidate, round int) {
+	for len(list) > 0 {
+		s := p.tasks[list[0].task].Subtopology
+		tasks := p.tasks[p.first[s]:][:p.Subtopologies[s].Tasks]
+		p.countSame(tasks, 1)
+		for ; len(list) > 0 && list[0].task < p.first[s]+len(tasks); list = list[1:] {
+			p.move(list[0], round, len(tasks)/len(p.threads))
 		}
+		p.countSame(tasks, -1)
 	}
 }
 

@@ -344,6 +344,25 @@ func TestTasks_RestartedProcessGetsItsTasksBack(t *testing.T) {
 	}
 }
 
+// With a standby, the restarted process has the state of every task, and could fill its threads with stateful tasks alone.
+func TestTasks_RestartedProcessAlsoGetsStatelessTasks(t *testing.T) {
+	for _, together := range []bool{true, false} {
+		g := TaskGroup{Subtopologies: []Subtopology{{4, false}, {4, true}}, Standbys: 1, Members: threadsOf(2)}
+		g.Offsets = map[string][]TaskOffset{"p1": {{Task{1, 0}, 9}, {Task{1, 1}, 9}, {Task{1, 2}, 9}, {Task{1, 3}, 9}}}
+		result := assignChecked(t, g)
+		for i, thread := range processOf("p1", 2) {
+			g = with(g, []TaskMember{thread})
+			g.Members = adopt(g, append(result, Tasks{}, Tasks{})).Members
+			if i == 1 || !together {
+				result = assignChecked(t, g)
+			}
+		}
+		if got := spread(g, result); got != 0 {
+			t.Errorf("threads join together: %t; the counts of a subtopology differ by %d, want 0: %v", together, got, result)
+		}
+	}
+}
+
 // restores counts the stateful tasks that a process gets, in any role, without having held them.
 func restores(g TaskGroup, result []Tasks) map[string]int {
 	held, counts := map[processTask]bool{}, map[string]int{}
