@@ -171,6 +171,7 @@ var suites = []suite{
 	{name: "kerberos", pkg: "./tests/compat/kerberos", tags: "rig", full: 20 * time.Minute, parallel: 3},
 	{name: "settings", pkg: "./tests/compat/settings", tags: "rig", full: 10 * time.Minute},
 	{name: "shares", pkg: "./tests/compat/shares", tags: "rig", full: 15 * time.Minute},
+	{name: "streams", pkg: "./tests/compat/streams", tags: "rig", full: 40 * time.Minute},
 	{name: "guides", pkg: "./tests/manual/guides", tags: "rig", full: 10 * time.Minute},
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},
 	{name: "verdicts", pkg: "./tests/compat/verdicts", tags: "rig", full: 10 * time.Minute},

@@ -1,0 +1,29 @@
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <!-- Apache Kafka's tools, and the compiled tests of its broker and its tools. -->
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>holdfast.test</groupId><artifactId>kafka-tests</artifactId><version>1</version>
+  <properties><k>org.apache.kafka</k><v>4.4.0</v></properties>
+  <dependencies>
+    <dependency><groupId>${k}</groupId><artifactId>kafka_2.13</artifactId><version>${v}</version></dependency>
+    <dependency><groupId>${k}</groupId><artifactId>kafka-tools</artifactId><version>${v}</version></dependency>
+    <dependency><groupId>${k}</groupId><artifactId>kafka-streams</artifactId><version>${v}</version></dependency>
+    <dependency><groupId>${k}</groupId><artifactId>kafka-test-common-runtime</artifactId><version>${v}</version></dependency>
+    <dependency><groupId>${k}</groupId><artifactId>kafka_2.13</artifactId><version>${v}</version><classifier>test</classifier></dependency>
+    <dependency><groupId>${k}</groupId><artifactId>kafka-tools</artifactId><version>${v}</version><classifier>test</classifier></dependency>
+    <dependency>
+      <groupId>${k}</groupId><artifactId>kafka-clients</artifactId><version>${v}</version><classifier>test-fixtures</classifier>
+    </dependency>
+    <dependency>
+      <groupId>${k}</groupId><artifactId>kafka-server</artifactId><version>${v}</version><classifier>test-fixtures</classifier>
+    </dependency>
+    <dependency>
+      <groupId>${k}</groupId><artifactId>kafka-server-common</artifactId><version>${v}</version><classifier>test-fixtures</classifier>
+    </dependency>
+    <dependency>
+      <groupId>${k}</groupId><artifactId>kafka-streams</artifactId><version>${v}</version><classifier>test-fixtures</classifier>
+    </dependency>
+    <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter</artifactId><version>5.14.4</version></dependency>
+    <dependency><groupId>junit</groupId><artifactId>junit</artifactId><version>4.13.2</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+  </dependencies>
+</project>
