@@ -58,14 +58,15 @@ func (r *Round) pass(from, limit, reach kafka.Offset, unknown func(*record.Heade
 }
 
 // markClean marks the records in the already compacted part of the log that are superseded by the keys of the
-// current pass.
+// current pass. That includes the first batch's records below the log start: one that stayed would keep its key's
+// tombstone from being removed.
 func (r *Round) markClean() error {
 	f := r.job.Faults
 	if !r.round.HasMarkedAll() || f.Plants(f.SkipClean) {
 		return nil
 	}
 	start := r.p.Log().Start() // Retention may have moved the log start.
-	return r.records(start, r.began.plan.Dirty, nil, func(h *record.Header, x *record.Record) bool {
+	return r.allRecords(start, r.began.plan.Dirty, nil, func(h *record.Header, x *record.Record) bool {
 		if r.round.Mark(h, f.neighbour(x)) {
 			r.receipt.Mark(h, x)
 		}

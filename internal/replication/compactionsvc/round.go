@@ -260,6 +260,11 @@ func (r *Round) records(from, to kafka.Offset, unknown func(*record.Header) bool
 	if from >= to {
 		return nil
 	}
+	return r.allRecords(from, to, unknown, func(h *record.Header, x *record.Record) bool { return x.Offset < from || fn(h, x) })
+}
+
+// allRecords is like records, but begins with the first record of the batch that contains `from`.
+func (r *Round) allRecords(from, to kafka.Offset, unknown func(*record.Header) bool, fn func(*record.Header, *record.Record) bool) error {
 	var cursor record.Cursor
 	var x record.Record
 	err := r.read(from, r.todo[len(r.todo)-1].End).each(func(batch []byte, h *record.Header) error {
@@ -270,7 +275,7 @@ func (r *Round) records(from, to kafka.Offset, unknown func(*record.Header) bool
 			return errTransactions
 		}
 		for cursor.Open(batch, h); cursor.Next(&x); {
-			if x.Offset >= from && x.Offset < to && !fn(h, &x) {
+			if x.Offset < to && !fn(h, &x) {
 				return errEnough
 			}
 		}

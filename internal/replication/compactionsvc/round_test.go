@@ -128,6 +128,25 @@ func TestDeleteRecords(t *testing.T) {
 	r.want("b=1", "c=2")
 }
 
+// A value below the log start offset stays on disk with the rest of its batch. Every pass must find that it is
+// superseded, or the verification refuses to remove the key's tombstone.
+func TestDeleteRecords_WithSeveralPasses(t *testing.T) {
+	r := newReplica(t, 1)
+	r.job.Settings.KeyMemory = 8 * compaction.KeyBytes
+	r.append(record.Options{}, record.Record{Key: []byte("a"), Value: []byte("1")}, record.Record{Key: []byte("b"), Value: []byte("1")})
+	r.put("a")
+	want := []string{"b=1"}
+	for i := range 10 {
+		want = append(want, fmt.Sprintf("%d=1", i))
+	}
+	r.put(want[1:]...)
+	must(t, r.log.SetStart(1))
+	r.settle()
+	r.now += 2000
+	r.settle()
+	r.want(want...)
+}
+
 // Records that are truncated during a compaction round must not supersede older records.
 func TestCutUnderARound(t *testing.T) {
 	r := newReplica(t, 1)
