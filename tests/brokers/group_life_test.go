@@ -423,6 +423,28 @@ func TestGroups_AGroupWithMembersIsNotDeleted(t *testing.T) {
 	})
 }
 
+func TestGroups_OffsetDeleteRefusesPartitionsThatDoNotExist(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := groupRig(t, 7)
+		defer func() { _ = r.stop() }()
+		l := r.line()
+		defer l.close()
+		if code := l.commit(commitAt(8, "g", "t", 7)); code != kafka.ErrNone {
+			t.Fatal(code)
+		}
+		q := &kmsg.OffsetDeleteRequest{Group: "g", Topics: []kmsg.OffsetDeleteRequestTopic{
+			{Topic: "t", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: -1}, {Partition: 0}, {Partition: 1000}}}}}
+		want := []kafka.ErrorCode{kafka.ErrUnknownTopicOrPartition, kafka.ErrNone, kafka.ErrUnknownTopicOrPartition}
+		answers := ask[*kmsg.OffsetDeleteResponse](l, q).Topics[0].Partitions
+		for i, code := range want {
+			if got := kafka.ErrorCode(answers[i].ErrorCode); got != code {
+				t.Errorf("deletion of the offset of partition %d = %v, want %v", answers[i].Partition, got, code)
+			}
+		}
+		l.wantOffset("g", "t", -1)
+	})
+}
+
 // TestGroups_APartitionThatDoesNotOpenIsNotAnEmptyOne: where the log of groups is
 // rotten nobody is told that there are no groups.
 func TestGroups_APartitionThatDoesNotOpenIsNotAnEmptyOne(t *testing.T) {

@@ -36,10 +36,24 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 			}
 		}
 		if out.ErrorCode == 0 {
+			a.refuseUnknownPartitions(out.Topics)
 			out.Topics = append(out.Topics, refused...)
 		}
 		return out
 	}, deletion)
+}
+
+// refuseUnknownPartitions replaces the coordinator's answers for partitions that their topics do not have.
+func (a *API) refuseUnknownPartitions(topics []wire.OffsetDeleteResponseTopic) {
+	image := a.o.Quorum.Image()
+	for _, t := range topics {
+		topic := image.TopicByName(t.Topic)
+		for i, p := range t.Partitions {
+			if topic != nil && (p.Partition < 0 || int(p.Partition) >= len(topic.Partitions)) {
+				t.Partitions[i].ErrorCode = int16(kafka.ErrUnknownTopicOrPartition)
+			}
+		}
+	}
 }
 
 // deletableOffsets parts the request into what the coordinator decides on and
