@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -73,7 +72,7 @@ func (r runner) next(t *testing.T, reply ...string) (verb, rest string) {
 
 // run runs one test on a new broker, and returns its failure, which is empty if it has passed.
 func (r runner) run(t *testing.T, settings []string) (failure string) {
-	h := sites.StartHoldfast(t, 1, settings...)
+	h := sites.StartHoldfast(t, 1, append(settings, "auto.create.topics.enable=true")...) // as is Kafka's default
 	for verb, rest := r.next(t, h.Addr()); ; verb, rest = r.next(t, "") {
 		switch verb {
 		case "stop":
@@ -102,8 +101,8 @@ func TestKafkasOwnTests(t *testing.T) {
 				passed++
 			case !isListed:
 				t.Errorf("%s\nsee %s", failure, r.log)
-			case !regexp.MustCompile(d.failure).MatchString(failure):
-				t.Errorf("the test ends with %q, want the listed failure %s (%s); see %s", failure, d.failure, d.reason, r.log)
+			case !strings.HasPrefix(failure, fmt.Sprint(d.line, ":")) || !strings.Contains(failure, d.says):
+				t.Errorf("the test ends with %q, want the listed difference %+v; see %s", failure, d, r.log)
 			default:
 				differed++
 			}
@@ -112,11 +111,3 @@ func TestKafkasOwnTests(t *testing.T) {
 	rig.Record(t, rig.Result{What: "Apache Kafka's own tests of streams groups", Rounds: passed + differed,
 		Figures: fmt.Sprintf("%d passed, and %d failed as listed differences", passed, differed), Seconds: time.Since(began).Seconds()})
 }
-
-// difference is a test of Kafka's that Holdfast fails on purpose.
-type difference struct {
-	failure string // failure is a regular expression for the test's exception.
-	reason  string
-}
-
-var differences = map[string]difference{}

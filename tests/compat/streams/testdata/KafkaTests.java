@@ -33,7 +33,7 @@ import org.apache.kafka.metadata.MetadataCache;
  *
  *   test NAME KEY=VALUE...  start an empty broker with these settings, and reply with its address, or with nothing to skip the test
  *   stop, start             stop the broker, or start it again
- *   end FAILURE             the test has ended; FAILURE is empty if it has passed
+ *   end FAILURE             the test has ended; FAILURE is its line and its exception, or empty if it has passed
  *   done                    there are no more tests
  */
 public class KafkaTests {
@@ -71,7 +71,9 @@ public class KafkaTests {
             body.run(addr);
         } catch (InvocationTargetException e) {
             e.getCause().printStackTrace();
-            failure = e.getCause().toString();
+            int line = Arrays.stream(e.getCause().getStackTrace()).filter(frame -> frame.getMethodName().equals(test.getName()))
+                    .mapToInt(StackTraceElement::getLineNumber).findFirst().orElse(0);
+            failure = line + ": " + e.getCause();
         }
         ask("end " + failure);
     }
