@@ -67,6 +67,7 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
 		"DescribeTransactions Topics": true, "ConsumerGroupHeartbeat Topics": true, "ConsumerGroupDescribe Topics": true,
 		"ShareGroupHeartbeat Topics": true, "ShareGroupDescribe Topics": true, "DescribeShareGroupOffsets Topics": true,
+		"StreamsGroupHeartbeat Topics": true, "StreamsGroupDescribe Topics": true,
 		// These only affect responses to requests that are denied anyway.
 		"CreateTopics Configs": true, "DeleteTopics Names": true,
 	}

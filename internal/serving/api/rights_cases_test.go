@@ -57,7 +57,7 @@ var theTopics = []string{"t", "u", "nothing"}
 
 func aclCases() []aclCase {
 	return slices.Concat(dataACLCases(), groupACLCases(), adminACLCases(), otherACLCases(), transactionACLCases(), liveGroupACLCases(),
-		shareACLCases())
+		shareACLCases(), streamsACLCases())
 }
 
 func dataACLCases() []aclCase {
