@@ -93,16 +93,14 @@ var toolRuns = []toolRun{
 	{name: "features describe",
 		args:    "org.apache.kafka.tools.FeatureCommand --bootstrap-server $B describe",
 		differs: "Feature: group.version",
-		reason: "Holdfast lists its own data format level and, for clients that need it, metadata.version 4.0, but no feature " +
-			"for streams groups"},
+		reason:  "Holdfast lists its own data format level and, for clients that need it, metadata.version 4.0"},
 	{name: "metadata-quorum status", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe " +
 		"--status", differs: `CurrentVoters: [{"id": 1, "directoryId": "ID", "endpoints": ["PLAINTEXT://BROKER"]}`,
 		reason: "Holdfast shows a directory id for the quorum voter, and uses one listener for both controller and broker"},
 	{name: "metadata-quorum replication", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --replication"},
 	{name: "broker-api-versions", args: "org.apache.kafka.tools.BrokerApiVersionsCommand --bootstrap-server $B",
 		differs: " ListOffsets(2): 0 to 11", reason: "Holdfast still offers ListOffsets version 0 for clients of 2018, and " +
-			"lacks the APIs for share group state between brokers (keys 83-87), streams groups (88, 89) and changing quorum " +
-			"voters (80, 81)"},
+			"lacks the APIs for share group state between brokers (keys 83-87) and changing quorum voters (80, 81)"},
 	{name: "acls add", args: acls + "--add --allow-principal User:ann --operation Read --operation Write --topic t- " +
 		"--resource-pattern-type prefixed", unordered: true},
 	{name: "acls add consumer", args: acls + "--add --consumer --allow-principal User:CN=bob,O=b --topic t --group g", unordered: true},
