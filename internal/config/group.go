@@ -170,7 +170,8 @@ func (b *Broker) parseGroupSetting(name, text string) (string, error) {
 	}
 	if bounds := b.groupBounds(name); v.Int < bounds.Min || v.Int > bounds.Max {
 		if name == StreamsStandbysKey {
-			return "", k.refuse(text, fmt.Sprintf("expected at most %d; the brokers' %s sets this bound", bounds.Max, streamsMaxStandbysKey))
+			return "", k.refuse(text, fmt.Sprintf("expected at most %d; the brokers' %s sets this bound",
+				bounds.Max, streamsMaxStandbysKey))
 		}
 		least, most := boundKeys(name)
 		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds",

@@ -66,7 +66,8 @@ func TestReady_WaitsForTheReplicas(t *testing.T) {
 				began := time.Now()
 				code, body := f.get(back, "/readyz")
 				for ; code != 200; code, body = f.get(back, "/readyz") {
-					if !strings.Contains(body, "[-] replicas: 1 of 1 replica here is not in sync yet: orders-0 follows broker") || time.Since(began) > time.Minute {
+					if !strings.Contains(body, "[-] replicas: 1 of 1 replica here is not in sync yet: orders-0 follows broker") ||
+						time.Since(began) > time.Minute {
 						t.Fatalf("%v after the start: %s", time.Since(began), body)
 					}
 					<-time.After(probeInterval)

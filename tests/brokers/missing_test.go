@@ -59,7 +59,8 @@ func TestMissingSegments(t *testing.T) {
 				if code, body := r.get("/readyz"); code != 200 {
 					t.Errorf("ready: %d %s", code, body)
 				}
-				if _, body := r.get("/healthz"); !strings.Contains(body, "[!] logs: 1 partition could not be opened: orders-0") || !strings.Contains(body, "`holdfast topic recover orders -p 0`") {
+				if _, body := r.get("/healthz"); !strings.Contains(body, "[!] logs: 1 partition could not be opened: orders-0") ||
+					!strings.Contains(body, "`holdfast topic recover orders -p 0`") {
 					t.Errorf("health: %s", body)
 				}
 				if n := r.metrics()["holdfast_unopened_partitions"]; n != 1 {

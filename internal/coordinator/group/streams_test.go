@@ -45,7 +45,8 @@ func (r *rig) runStreams(subtopology string, offset int64, during func()) {
 	epoch, _ = r.streamsBeat("s", epoch, "")
 	r.want("its commit", commitCode(r, r.commit(commitRequest("s", epoch, offset))), kafka.ErrNone)
 	during()
-	r.streamsBeat("s", -1, "")
+	_, code = r.streamsBeat("s", -1, "")
+	r.want("its leave", code, kafka.ErrNone)
 }
 
 func TestStreams_AnEmptyGroupChangesItsProtocolAndKeepsItsOffsets(t *testing.T) {

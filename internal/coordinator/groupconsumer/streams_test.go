@@ -257,7 +257,8 @@ func TestStreams_AReportFromBeforeTheRevocationReleasesNothing(t *testing.T) {
 		a.run()
 		kept := a.g.members["slow"].target
 		if c.losesResponse {
-			a.streamsHeartbeat(streamsBeat("slow", epoch))
+			_, _, no := a.streamsHeartbeat(streamsBeat("slow", epoch))
+			a.want("the heartbeat is accepted", no == nil, true)
 		}
 		slow(streamsBeat("slow", epoch), kept[:1])
 		slow(streamsBeat("slow", epoch), nil)

@@ -33,7 +33,8 @@ func (a *API) streamsGroupHeartbeat(r *Request) (*Reply, Pending) {
 	}
 	asked, no := a.checkedStreamsHeartbeat(r, &q)
 	if no != nil {
-		a.noteRefusedHeartbeat(r, &wire.ConsumerGroupHeartbeatRequest{Group: q.Group, MemberID: q.MemberID, MemberEpoch: q.MemberEpoch}, no.Code)
+		sender := wire.ConsumerGroupHeartbeatRequest{Group: q.Group, MemberID: q.MemberID, MemberEpoch: q.MemberEpoch}
+		a.noteRefusedHeartbeat(r, &sender, no.Code)
 		return respond(r, a.refusedStreamsHeartbeat(r, q.Group, no)), nil
 	}
 	kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}

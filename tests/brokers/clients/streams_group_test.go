@@ -233,7 +233,8 @@ func TestStreamsGroup_UnderEnforcedACLs(t *testing.T) {
 		blind.ID, blind.Epoch = app.ID, app.Epoch
 		blind.AwaitSays("TOPIC_AUTHORIZATION_FAILED")
 		for c, want := range map[*kgo.Client]kafka.ErrorCode{app.Client: kafka.ErrNone, blind.Client: kafka.ErrTopicAuthorizationFailed} {
-			got := brokertest.Request[*kmsg.StreamsGroupDescribeResponse](t, c, &kmsg.StreamsGroupDescribeRequest{Groups: []string{"words"}})
+			q := &kmsg.StreamsGroupDescribeRequest{Groups: []string{"words"}}
+			got := brokertest.Request[*kmsg.StreamsGroupDescribeResponse](t, c, q)
 			brokertest.WantCode(t, "StreamsGroupDescribe", kafka.ErrorCode(got.Groups[0].ErrorCode), want)
 		}
 	})

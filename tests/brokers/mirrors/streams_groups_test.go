@@ -49,7 +49,8 @@ func TestStreamsGroup_MovesOnceItsMembersHaveStopped(t *testing.T) {
 		s.Mirror("orders", "words-repartition", "words-changelog")
 		wantMembers := func(where string) {
 			t.Helper()
-			if m := moveGroup(s, "words"); m.Error == nil || m.Error.Cause != mirrorsource.HasMembers || !strings.Contains(m.Error.Text, where) {
+			if m := moveGroup(s, "words"); m.Error == nil || m.Error.Cause != mirrorsource.HasMembers ||
+				!strings.Contains(m.Error.Text, where) {
 				t.Errorf("with a member %s: %+v, want a refusal", where, m)
 			}
 		}

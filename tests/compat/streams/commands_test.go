@@ -48,7 +48,8 @@ func (c commands) tool(args string, patterns ...string) {
 	c.t.Helper()
 	command := []string{"-cp", c.jars, "org.apache.kafka.tools.streams.StreamsGroupCommand", "--bootstrap-server", c.cluster.Addr(),
 		"--timeout", "60000"}
-	java := slices.Concat(sites.Small, []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, command, strings.Fields(names.Replace(args)))
+	java := slices.Concat(sites.Small, []string{"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, command,
+		strings.Fields(names.Replace(args)))
 	out, err := exec.CommandContext(c.within(), "java", java...).CombinedOutput()
 	c.t.Logf("$ kafka-streams-groups %s: %v\n%s", args, err, out)
 	c.wantIn(args, string(out), patterns...)

@@ -38,7 +38,8 @@ func (m *StreamsMember) topology() *kmsg.StreamsGroupHeartbeatRequestTopology {
 	changelog := kmsg.TopicInfo{Topic: m.Group + "-changelog", Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}
 	return &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
 		{SubtopologyID: "0", SourceTopics: m.Sources, RepartitionSinkTopics: []string{repartition}},
-		{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: repartition}}, StateChangelogTopics: []kmsg.TopicInfo{changelog}},
+		{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: repartition}},
+			StateChangelogTopics: []kmsg.TopicInfo{changelog}},
 	}}
 }
 
