@@ -74,6 +74,7 @@ var kindsWithoutFixture = map[string]string{
 	"they are the state of a copy, which the test makes":   "link remove-link mirror omission loss-ranges restore",
 	"they describe the objects in the cluster's own store": "remove-point retired walk flaw remove-flaw",
 	"only older brokers write them":                        "group.keyOffsetOld",
+	"an application sends them again when it joins a copy": "groupconsumer.keyTopology",
 }
 
 // coordinatorKinds reads the kinds of records from the constants in the coordinators' source, and returns their values.
