@@ -207,7 +207,7 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 		ShareInFlightKey: int64(s.InFlightLimit), StreamsStandbysKey: int64(t.Standbys),
 		StreamsSessionKey: t.SessionTimeout.Milliseconds(), StreamsHeartbeatKey: t.HeartbeatInterval.Milliseconds(),
 	}
-	var list []Described
+	list := make([]Described, 0, len(groupIndex.keys))
 	for _, k := range groupIndex.keys {
 		var competing []Competing
 		if text, ok := overrides[k.Name]; ok {
