@@ -85,7 +85,7 @@ func TestRestored_NobodyWaitsForADivergedReplica(t *testing.T) {
 				})
 
 				<-time.After(11 * time.Minute) // This is longer than ready.in.sync.wait.ms.
-				wantNoWait(t, "broker 3, later", late.Check("replicas").Reason, "have diverged", "ready anyway")
+				wantNoWait(t, "broker 3, later", late.Check("replicas").Reason, "has diverged", "ready anyway")
 
 				f.Must(first.Stop())
 				if strings.Contains(first.Log.String(), "waiting before the stop") {

@@ -41,6 +41,9 @@ var retried = map[string]string{
 	"OffsetFetch":                    coordinator,
 	"ConsumerGroupHeartbeat":         coordinator + "UNKNOWN_MEMBER_ID FENCED_MEMBER_EPOCH",
 
+	// Java: StreamsGroupHeartbeatRequestManager.
+	"StreamsGroupHeartbeat": coordinator + "UNKNOWN_MEMBER_ID FENCED_MEMBER_EPOCH",
+
 	// Java: ShareSessionHandler, ShareFetchCollector. librdkafka: rdkafka_fetcher.c.
 	"ShareGroupHeartbeat":          coordinator + "UNKNOWN_MEMBER_ID FENCED_MEMBER_EPOCH",
 	"ShareFetch":                   session + "SHARE_SESSION_LIMIT_REACHED",
@@ -58,6 +61,7 @@ var retried = map[string]string{
 	"DescribeGroups.Groups":                     coordinator,
 	"ConsumerGroupDescribe.Groups":              coordinator,
 	"ShareGroupDescribe.Groups":                 coordinator,
+	"StreamsGroupDescribe.Groups":               coordinator,
 	"DescribeShareGroupOffsets.Groups":          coordinator,
 	"DeleteGroups.Groups":                       coordinator,
 	"OffsetDelete":                              coordinator,
@@ -119,6 +123,7 @@ var usual = map[string]string{
 	"LeaveGroup.Members":                          "UNKNOWN_MEMBER_ID",
 	"ConsumerGroupDescribe.Groups":                "GROUP_ID_NOT_FOUND",
 	"ShareGroupDescribe.Groups":                   "GROUP_ID_NOT_FOUND",
+	"StreamsGroupDescribe.Groups":                 "GROUP_ID_NOT_FOUND",
 	"DeleteGroups.Groups":                         "GROUP_ID_NOT_FOUND",
 	"OffsetDelete":                                "GROUP_ID_NOT_FOUND",
 	"DeleteShareGroupOffsets":                     "GROUP_ID_NOT_FOUND",

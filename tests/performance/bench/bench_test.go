@@ -271,7 +271,7 @@ func TestPage_HasTheDisksWritesAndLimit(t *testing.T) {
 		m.values["diskMB/s"] = 590
 	}
 	text := sectionOf(r).text(3)
-	for _, want := range []string{"which writes 612 MB/s", "| disk writes, MB/s | 590 |", "In `local16k100`, Kafka"} {
+	for _, want := range []string{"which writes 612 MB/s", "| disk writes, MB/s | 590 |", "In `local16k100`, about"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %q:\n%s", want, text)
 		}
