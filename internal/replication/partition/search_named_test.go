@@ -51,6 +51,9 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"compaction rewrites deleted offsets":            "send:p+ send:q+ send:q+ trim:1+ compact blackout:A",
 		"compaction removes the window of the log start": "send:p+ retain+ send:t+ abort+ send:q+ reap blackout:A",
 
+		"an uncommitted batch hides an evicted marker": "send:t+ abort+ restore:C evict:2 send:t late-report:C restart:A",
+		"it hides a deleted marker":                    "send:t+ abort+ trim:2+ wipe:C send:t late-report:C restart:A",
+
 		"a forced leader gives up compacted records": "stall:C send:q+ send:q+ compact trim:1+ start:C copy:C force:C",
 		"a replica copies a compacted log again":     "send:p reap send:n send:q+ send:q fill:B restart:B retain compact reap blackout:A",
 

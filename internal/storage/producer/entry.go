@@ -46,13 +46,23 @@ func (e *entry) batch(i uint8) *batch {
 	return &e.older[i]
 }
 
-// mayBeginBelow reports whether the oldest thing that the entry remembers may lie below an offset. An entry without batches stands
-// for a marker that has fenced the producer's earlier epochs, and that marker's offset is not known.
+// mayBeginBelow reports whether the oldest thing that the entry remembers may lie below an offset. That is its oldest batch, or else
+// the marker that has fenced the producer's earlier epochs, whose offset is not known.
 func (e *entry) mayBeginBelow(offset kafka.Offset) bool {
-	if e.count == 0 {
+	if e.beginsWithMarker() {
 		return offset > 0
 	}
 	return e.batch(0).lastOffset < offset
+}
+
+// beginsWithMarker reports whether the entry has all batches of an epoch that a marker may have begun. That epoch holds even if the
+// batches are truncated, because the transaction coordinator has verified it.
+func (e *entry) beginsWithMarker() bool {
+	if e.count == 0 {
+		return true
+	}
+	first := e.batch(0)
+	return e.epoch > 0 && e.isTransactional() && first.lastSequence == kafka.Sequence(first.offsetDelta)
 }
 
 // find returns the remembered batch with the given sequence numbers, or nil.

@@ -222,9 +222,9 @@ func (t *Table) BatchBase(offset kafka.Offset) kafka.Offset {
 	return offset
 }
 
-// Below returns a table of the remembered batches that end below the offset `start`, for a follower whose log begins
-// there. The follower learns the later batches from the log. No transaction is open in the result, because a log start
-// never passes an open transaction.
+// Below returns a table of the remembered batches that end below the offset `start`, and of the epochs that markers may have
+// begun there, for a follower whose log begins at that offset. The follower learns the later batches from the log. No
+// transaction is open in the result, because a log start never passes an open transaction.
 func (t *Table) Below(start kafka.Offset) *Table {
 	below := NewAt(start)
 	for e := t.first; e != nil; e = e.next {
