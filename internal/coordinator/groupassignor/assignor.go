@@ -6,6 +6,9 @@ const (
 	NameRange   = "range"
 )
 
+// NameSticky is Kafka's name for the assignor of streams groups. No consumer group can have it.
+const NameSticky = "sticky"
+
 // Topic describes a topic that at least one member subscribes to.
 type Topic struct {
 	Partitions int

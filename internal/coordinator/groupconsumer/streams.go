@@ -35,20 +35,11 @@ func newStreams(topology *streamstopology.Topology) *streams {
 	x := &streams{topology: topology, indexes: map[string]int32{}, readers: map[string]int32{}}
 	for i := range topology.Subtopologies {
 		x.indexes[topology.Subtopologies[i].SubtopologyID] = int32(i)
-		for _, topic := range inputsOf(&topology.Subtopologies[i]) {
+		for _, topic := range streamstopology.Inputs(topology.Subtopologies[i]) {
 			x.readers[topic] = int32(i)
 		}
 	}
 	return x
-}
-
-// inputsOf returns the source topics and the repartition source topics of a subtopology.
-func inputsOf(sub *streamstopology.Subtopology) []string {
-	topics := slices.Clone(sub.SourceTopics)
-	for i := range sub.RepartitionSourceTopics {
-		topics = append(topics, sub.RepartitionSourceTopics[i].Topic)
-	}
-	return topics
 }
 
 func (x *streams) weight() int64 {

@@ -14,9 +14,6 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// taskAssignor is Kafka's name for the assignor of streams groups.
-const taskAssignor = "sticky"
-
 // subtopologyOf returns the subtopology of a task. It returns nil only for a task from a log that has lost records.
 func (x *streams) subtopologyOf(t groupassignor.Task) *streamstopology.Subtopology {
 	if t.Subtopology < 0 || int(t.Subtopology) >= len(x.topology.Subtopologies) {
@@ -48,7 +45,7 @@ func (x *streams) partitionsRead(tasks []groupassignor.Task, metadata Metadata) 
 		if sub == nil {
 			continue
 		}
-		for _, topic := range inputsOf(sub) {
+		for _, topic := range streamstopology.Inputs(*sub) {
 			if id, partitions := metadata.Topic(topic); int(t.Partition) < partitions {
 				list = append(list, partition{TopicID: id, Partition: kafka.PartitionIndex(t.Partition)})
 			}
@@ -85,7 +82,7 @@ type StreamsDescription struct {
 func (g *Group) DescribeStreams() StreamsDescription {
 	x := g.streams
 	d := wire.StreamsGroupDescribeResponseGroup{Group: string(g.name), State: string(g.State()), Epoch: g.epoch,
-		AssignmentEpoch: g.assignmentEpoch, Topology: x.topology.Describe(x.resolution), AssignorName: new(taskAssignor)}
+		AssignmentEpoch: g.assignmentEpoch, Topology: x.topology.Describe(x.resolution), AssignorName: new(groupassignor.NameSticky)}
 	for _, m := range g.ordered() {
 		one := wire.StreamsGroupDescribeResponseGroupMember{MemberID: m.id, MemberEpoch: m.epoch, InstanceID: nullable(m.instance),
 			RackID: nullable(m.rack), ClientID: m.ClientID, ClientHost: m.Host, TopologyEpoch: x.topology.Epoch, ProcessID: m.process,

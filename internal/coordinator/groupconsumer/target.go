@@ -115,7 +115,7 @@ func (g *Group) startJob(s *Step) *Job {
 // Settings.Assignors wins.
 func (g *Group) chosenAssignor(s *Step) string {
 	if g.streams != nil {
-		return taskAssignor
+		return groupassignor.NameSticky
 	}
 	chosen := groupassignor.NameUniform
 	for i, name := range s.Assignors {

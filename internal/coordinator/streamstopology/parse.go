@@ -60,7 +60,7 @@ func parseEncoded(b []byte) (*Topology, *Refusal) {
 	if len(t.encoded) < len(b) { // the lists still have the capacity for their duplicates
 		return parseEncoded([]byte(t.encoded))
 	}
-	t.weight += 256 + 5*len(t.encoded)/2
+	t.weight += 256 + 5*len(t.encoded)/2 + 96*len(t.topics)
 	return t, nil
 }
 

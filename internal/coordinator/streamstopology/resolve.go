@@ -37,14 +37,7 @@ type Resolution struct {
 type Resolved struct {
 	ID       string
 	Tasks    int32
-	Stateful bool    // it has a changelog
-	Inputs   []Input // the source topics and the repartition source topics, sorted by name
-}
-
-// Input is a topic that a subtopology reads.
-type Input struct {
-	Topic      string
-	Partitions int32
+	Stateful bool // it has a changelog
 }
 
 // Resolve derives the tasks and the internal topics of `t`. partitionCount reports whether a topic exists, and its
@@ -71,7 +64,7 @@ func failed(status Status, format string, args ...any) *Resolution {
 	return &Resolution{Status: status, Detail: fmt.Sprintf(format, args...)}
 }
 
-// summary joins the first items of a list.
+// summary joins the first items of a list, and counts the others.
 func summary(items []string) string {
 	const most = 5
 	if len(items) > most {
@@ -113,10 +106,6 @@ func newResolver(t *Topology, existing func(topic string) (int32, bool)) *resolv
 	return r
 }
 
-func inputsOf(s Subtopology) []string {
-	return slices.Concat(s.SourceTopics, names(s.RepartitionSourceTopics))
-}
-
 func (r *resolver) largest(topics []string) (count int32) {
 	for _, name := range topics {
 		count = max(count, r.counts[name])
@@ -130,7 +119,7 @@ func (r *resolver) largest(topics []string) (count int32) {
 func (r *resolver) propagate() (unknown []string) {
 	known, order := make([]int32, len(r.Subtopologies)), make([]int, len(r.Subtopologies))
 	for i, s := range r.Subtopologies {
-		known[i], order[i] = r.largest(inputsOf(s)), i
+		known[i], order[i] = r.largest(Inputs(s)), i
 	}
 	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(known[b], known[a]) })
 	visited := make([]bool, len(order))
@@ -214,10 +203,7 @@ func (r *resolver) adapt(group []string) {
 // subtopologies returns the tasks of each subtopology and their total.
 func (r *resolver) subtopologies() (list []Resolved, tasks int64) {
 	for _, s := range r.Subtopologies {
-		resolved := Resolved{ID: s.SubtopologyID, Tasks: r.largest(inputsOf(s)), Stateful: len(s.StateChangelogTopics) > 0}
-		for _, name := range sortedSet(inputsOf(s)) {
-			resolved.Inputs = append(resolved.Inputs, Input{Topic: name, Partitions: r.counts[name]})
-		}
+		resolved := Resolved{ID: s.SubtopologyID, Tasks: r.largest(Inputs(s)), Stateful: len(s.StateChangelogTopics) > 0}
 		list = append(list, resolved)
 		tasks += int64(resolved.Tasks)
 	}

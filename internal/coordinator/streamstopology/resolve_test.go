@@ -144,7 +144,7 @@ func TestResolve_RandomTopologies(t *testing.T) {
 	}
 }
 
-func TestResolve_ReportsInputsAndSettings(t *testing.T) {
+func TestResolve_ReportsTasksAndSettings(t *testing.T) {
 	sent := topologyOf("in | | b", "c a | b | | k")
 	changelog := &sent.Subtopologies[1].StateChangelogTopics[0]
 	changelog.ReplicationFactor, changelog.Configs = 2, []wire.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}
@@ -158,7 +158,7 @@ func TestResolve_ReportsInputsAndSettings(t *testing.T) {
 		t.Errorf("topics to create = %v, want %v", missing.Create, create)
 	}
 	ready := Resolve(topology, clusterOf("in:4 a:1 c:2 b:4 k:4").count)
-	want := []Resolved{{"0", 4, false, []Input{{"in", 4}}}, {"1", 4, true, []Input{{"a", 1}, {"b", 4}, {"c", 2}}}}
+	want := []Resolved{{"0", 4, false}, {"1", 4, true}}
 	if !reflect.DeepEqual(ready.Subtopologies, want) {
 		t.Errorf("subtopologies = %v, want %v", ready.Subtopologies, want)
 	}

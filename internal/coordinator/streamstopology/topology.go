@@ -12,6 +12,11 @@ import (
 // SourceTopics and RepartitionSourceTopics.
 type Subtopology = wire.StreamsGroupHeartbeatRequestTopologySubtopology
 
+// Inputs returns the source topics and the repartition source topics of a subtopology.
+func Inputs(s Subtopology) []string {
+	return slices.Concat(s.SourceTopics, names(s.RepartitionSourceTopics))
+}
+
 // Topology is a valid topology in canonical form: every list is sorted, and has no duplicates. Only Parse and Decode
 // create one, and nobody may change it.
 type Topology struct {
@@ -73,7 +78,7 @@ func (t *Topology) Describe(r *Resolution) *wire.StreamsGroupDescribeResponseGro
 
 // weigh estimates what a subtopology takes in a Topology and in a Resolution, apart from the bytes of its strings.
 func weigh(s Subtopology) int {
-	weight := 256 + 128*len(s.SourceTopics) + 48*len(s.RepartitionSinkTopics) + 96*len(s.CopartitionGroups)
+	weight := 256 + 32*len(s.SourceTopics) + 48*len(s.RepartitionSinkTopics) + 96*len(s.CopartitionGroups)
 	for _, topic := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
 		weight += 256 + 48*len(topic.Configs)
 	}

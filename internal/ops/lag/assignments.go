@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/ops/display"
 )
 
@@ -66,10 +67,6 @@ type Reconciling struct {
 // many milliseconds the member has had partitions to revoke.
 const revokingTag = 100
 
-// streamsAssignor identifies a streams group in a ConsumerGroupDescribe response, which has no field for the type.
-// Holdfast describes such a group as a consumer group with this assignor, which real consumer groups cannot have.
-const streamsAssignor = "sticky"
-
 // findAssignments adds the state, members and assignments from ConsumerGroupDescribe to the KIP-848 groups in the
 // list. Other groups are left unchanged. It returns the lookups that failed.
 func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []FailedLookup) {
@@ -107,7 +104,7 @@ func (s Source) findAssignments(ctx context.Context, list []Group) (gaps []Faile
 // response.
 func (g *Group) applyDescription(d *kmsg.ConsumerGroupDescribeResponseGroup) {
 	g.Type, g.State, g.Assignor, g.Epoch, g.Members = Consumer, d.State, d.AssignorName, d.Epoch, []Member{}
-	if d.AssignorName == streamsAssignor {
+	if d.AssignorName == groupassignor.NameSticky { // The response has no field for the type.
 		g.Type = Streams
 	}
 	for i := range d.Members {
