@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 	"holdfast/tests/harness/polling"
@@ -27,6 +29,7 @@ func TestRelease_Opens(t *testing.T) {
 		{"0.5.0", 28},
 		{"0.6.0", 32},
 		{"0.7.0", 34},
+		{"0.8.0", 35},
 	} {
 		t.Run(release.version, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
@@ -40,6 +43,10 @@ func TestRelease_Opens(t *testing.T) {
 				}
 				if release.level >= int(meta.LevelEmptyTopics) {
 					checkEmptyTopic(t, c)
+				}
+				if release.level >= int(meta.LevelRelease080) {
+					checkErasure(t, c)
+					checkStreamsGroup(t, c)
 				}
 				continueSample(t, c)
 			})
@@ -97,6 +104,30 @@ func checkTopicSettings(t *testing.T, c fixture.ArchiveCluster) {
 func checkEmptyTopic(t *testing.T, c fixture.ArchiveCluster) {
 	if deleted := c.Metadata().DeletedTopics(); len(deleted) != 1 || !deleted[0].Deleted.Empty {
 		t.Errorf("the deleted topics are %+v, want one that is marked as empty", deleted)
+	}
+}
+
+func checkErasure(t *testing.T, c fixture.ArchiveCluster) {
+	topic := c.Metadata().TopicByName("customers")
+	if len(topic.CutOffs) != 1 || !slices.Equal(topic.CutOffs[0].Partitions, []meta.LogBounds{{Start: 0, End: 3}}) {
+		t.Errorf("the cut-offs of customers are %+v, want one for the offsets 0 to 3", topic.CutOffs)
+	}
+	if manifest := c.Metadata().Manifest(kafka.TopicIDPartition{TopicID: topic.ID}); manifest.Cleaned != 3 {
+		t.Errorf("the manifest of customers is %+v, want it compacted up to offset 3", manifest)
+	}
+	brokertest.WantValues(t, c.ReadAll("customers", 0, 2), []string{"new", "last"})
+}
+
+func checkStreamsGroup(t *testing.T, c fixture.ArchiveCluster) {
+	if got := c.Committed("words", "orders"); got != 6 {
+		t.Errorf("the streams group is at offset %d, want 6", got)
+	}
+	source := fixture.GapClusterOf(c.Cluster, c.Admin).LagSource()
+	groups := source.Lags(t.Context(), []string{"words"})
+	source.Explain(t.Context(), groups, lag.ReadBudget{})
+	isOfMember := func(p lag.PartitionLag) bool { return p.Topic == "words-repartition" && p.Member == "a" }
+	if groups[0].Type != "streams" || !slices.ContainsFunc(groups[0].Offsets, isOfMember) {
+		t.Errorf("the group is %+v, want a streams group whose member reads the repartition topic", groups[0])
 	}
 }
 

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Writes the sample of a release into the directory VERSION beside this script:
 #
-#	sh tests/brokers/testdata/releases/make.sh bin/holdfast
+#	sh tests/brokers/testdata/releases/make.sh bin/holdfast    # from the root of the repository
 #
 # data.tar.gz is the data directory of one broker as kill -9 leaves it, and store.tar.gz is its object store.
 # Add the version to tests/brokers/releases_test.go. Never rewrite the sample of a version that users have.
@@ -16,6 +16,7 @@ broker=
 producer=
 trap 'kill -9 $broker $producer 2>/dev/null || true; wait; rm -r "$work"' EXIT
 trap 'exit 1' INT TERM
+go test -c -o "$work/streams-member" "./$(dirname "$0")"
 export HOME="$work" HOLDFAST_BROKERS="${ADDRESS:-127.0.0.1:19092}"
 
 # await PATTERN COMMAND... repeats the command until its output matches.
@@ -90,6 +91,13 @@ seq 0 2 | "$holdfast" produce audit
 sleep 2
 "$holdfast" topic alter audit --delete retention.groups </dev/null
 
+# The erasure stores a cut-off, and the new upload says how far it is compacted. The first restore point keeps the old value.
+"$holdfast" topic create customers -p 1 -c cleanup.policy=compact
+printf 'a old\na new\nb last\n' | "$holdfast" produce customers -f '%k %v\n'
+"$holdfast" archive point
+"$holdfast" topic erase customers || [ $? = 10 ]
+"$holdfast" archive point
+
 # The controller marks a deleted topic that never had a record as empty. No command shows that mark, so a fixed wait follows.
 "$holdfast" topic create unused -p 1
 "$holdfast" topic delete unused --yes
@@ -101,6 +109,8 @@ wait "$broker"
 start
 "$holdfast" consume orders --group billing -n 2 -f '%v\n'
 leave_open open
+"$holdfast" group config set words streams.num.standby.replicas=1
+"$work/streams-member"
 
 # The kill comes while this small batch is only in the journal.
 seq 10 19 | "$holdfast" produce orders
