@@ -63,3 +63,8 @@ func TestGroupConfig_WarnsThatAConsumerGroupIgnoresAShareGroupsSetting(t *testin
 		}
 	}
 }
+
+func TestGroupConfig_WarnsOfASettingWithoutEffect(t *testing.T) {
+	t.Parallel()
+	groupWithState(t)("group config set sink streams.assignor.name=com.example.Assignor").want(t, 0, "has no effect in Holdfast")
+}

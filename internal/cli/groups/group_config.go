@@ -234,12 +234,13 @@ func isConsumerGroup(ctx context.Context, adm *kadm.Client, group string) bool {
 	return err == nil && s.Exists && !s.IsShare
 }
 
-// warnOfSetting prints a warning if a changed share group setting will not work as intended: the group is a consumer
-// group, the dead letter topic cannot accept dead letters, or share.auto.offset.reset is set for a group that already has
-// start offsets.
+// warnOfSetting prints a warning if a changed setting will not work as intended.
 func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) {
+	key, _ := config.GroupKey(c.Name)
 	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
 	case value == "":
+	case key.Ignored != "":
+		a.Talk("warning: %s has no effect in Holdfast: %s", key.Name, key.Ignored)
 	case isForShareGroups(c.Name) && isConsumerGroup(ctx, adm, group):
 		a.Talk("warning: %s has no effect, because only share groups use it, and %s is a consumer group",
 			display.Clean(c.Name), display.Clean(group))

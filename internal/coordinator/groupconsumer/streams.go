@@ -72,6 +72,9 @@ func (x *streams) status() streamstopology.Status {
 	return x.resolution.Status
 }
 
+// isDelayed reports whether a new group waits for its first assignment. x may be nil.
+func (x *streams) isDelayed() bool { return x != nil && x.isNew && x.resolution == nil }
+
 // IsStreams reports whether the group is a streams group.
 func (g *Group) IsStreams() bool { return g.streams != nil }
 
@@ -210,7 +213,7 @@ func (g *Group) statuses() []wire.StreamsGroupHeartbeatResponseStatus {
 	add := func(code int8, detail string) {
 		list = append(list, wire.StreamsGroupHeartbeatResponseStatus{StatusCode: code, StatusDetail: detail})
 	}
-	if x.isNew && x.resolution == nil {
+	if x.isDelayed() {
 		add(statusDelayed, "the group waits for more members before its first assignment")
 	}
 	if x.status() != streamstopology.Ready {

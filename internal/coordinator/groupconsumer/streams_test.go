@@ -162,6 +162,7 @@ func TestStreams_AGroupWaitsForMembersAndTopics(t *testing.T) {
 	a := newApplication(t)
 	a.streams.InitialDelay, a.topics = 3000, topics{"t-a": 2}
 	x := a.start(streamsJoin("a", "P"))
+	a.want("at the join", fmt.Sprint(x.statuses(), x.last.Response.HeartbeatIntervalMillis), "[5] 3100")
 	a.run()
 	a.want("during the delay", x.statuses(), "[5]")
 	a.run()

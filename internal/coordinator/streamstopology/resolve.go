@@ -245,8 +245,8 @@ func (r *resolver) checkInternalTopics() *Resolution {
 	}
 	sortByKey(create, func(t wire.TopicInfo) string { return t.Topic })
 	create = slices.CompactFunc(create, func(a, b wire.TopicInfo) bool { return a.Topic == b.Topic })
-	failure := failed(MissingInternalTopics, "the internal topics %s do not exist yet: wait until the broker has created them",
-		summary(names(create)))
+	failure := failed(MissingInternalTopics, "the internal topics %s do not exist yet: the broker keeps trying to create them, and "+
+		"tells the cause of each failure to the member that has asked", summary(names(create)))
 	failure.Create = create
 	return failure
 }

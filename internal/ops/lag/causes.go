@@ -18,6 +18,7 @@ const (
 	StuckSharePartition Reason = iota
 	// ConsumerRefused means that the brokers refuse a consumer's requests, or that a member may not read. It sets Events.
 	ConsumerRefused
+	NotReady // NotReady means that a streams group has no tasks, because of its topics.
 	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
 	DuplicateInstance
 	PollTimeout     // PollTimeout means that members keep going for a stated poll timeout. It sets Events.
@@ -84,12 +85,17 @@ type Cause struct {
 // 5 s.
 const NormalDelay = 10 * time.Second
 
+const stateNotReady = "NotReady"
+
 // Causes returns the reasons why the group lags, in display order. The list is empty if the group keeps up.
 func (g *Group) Causes() []Cause {
 	c := causeCollector{at: map[causeKey]int{}, members: map[string]*Member{}, isRead: map[string]bool{}}
 	c.list = g.memberCauses()
 	c.isHeldUp = slices.ContainsFunc(c.list, func(x Cause) bool { return x.Reason == RebalanceHeldUp })
 	c.noteRefusals()
+	if g.State == stateNotReady {
+		c.list = append(c.list, Cause{Reason: NotReady})
+	}
 	for i := range g.Members {
 		c.members[g.Members[i].Member] = &g.Members[i]
 	}
@@ -157,7 +163,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 	if p.Expired() > 0 {
 		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
 	}
-	left, isRefused := p.Lag-p.Expired(), c.isRefused || c.denied[p.Topic] || g.cannotFetch(p)
+	left, isStopped := p.Lag-p.Expired(), c.isRefused || c.denied[p.Topic] || g.cannotFetch(p) || g.State == stateNotReady
 	if p.hasNoSubscriber && g.Type == Classic {
 		c.add(p, Cause{Reason: DifferentSubscriptions})
 		return
@@ -168,7 +174,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		c.add(p, Cause{Reason: NoAnswer})
 	case p.End >= 0 && p.Committed > p.End:
 		c.add(p, Cause{Reason: BeyondEnd})
-	case p.isUnstarted() && !isRefused:
+	case p.isUnstarted() && !isStopped:
 		c.add(p, Cause{Reason: NoCommit})
 	}
 	if left <= 0 {
@@ -187,7 +193,7 @@ func (c *causeCollector) addConsumerCauses(g *Group, p PartitionLag) {
 		left = readable
 	}
 	switch member := c.members[p.Member]; {
-	case isRefused, c.isHeldUp && (member != nil || g.State != "Stable"):
+	case isStopped, c.isHeldUp && (member != nil || g.State != "Stable"):
 	case member == nil && (len(g.Members) == 0 || g.State == "Stable") && g.hasOutsideReader(p):
 		if left > 0 && p.wasBehindAtCommit() {
 			c.add(p, Cause{Reason: ConsumerBehind, Records: left})

@@ -25,7 +25,7 @@ func (g *Group) partitionsAt(places []TopicPartition) (list []PartitionLag) {
 	return list
 }
 
-func (x *Explanation) explainRefusal(c Cause) {
+func (x *Explanation) explainRefusal(g *Group, c Cause) {
 	e := c.Events[0]
 	x.Summary = "The group has refused " + e.Label()
 	switch {
@@ -34,6 +34,8 @@ func (x *Explanation) explainRefusal(c Cause) {
 		if e.Code == kafka.ErrUnreleasedInstanceID {
 			x.Remedy += " If the first has crashed, the second can join when the session of the first expires."
 		}
+	case e.Code == kafka.ErrInconsistentGroupProtocol && g.Type == Streams:
+		x.Remedy = "All members of a streams group need group.protocol=streams. To change the protocol, stop them all."
 	case e.Code == kafka.ErrInconsistentGroupProtocol:
 		x.Remedy = "All members need the same protocol type and a common assignor (partition.assignment.strategy). To change the " +
 			"assignor, deploy all members with both first, or stop them all."

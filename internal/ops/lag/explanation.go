@@ -24,6 +24,7 @@ type Explanation struct {
 var reasonNames = map[Reason]string{
 	StuckSharePartition:    "stuck",
 	ConsumerRefused:        "consumer refused",
+	NotReady:               "not ready",
 	DuplicateInstance:      "duplicate instance id",
 	PollTimeout:            "poll timeout",
 	RepeatedRejoins:        "repeated rebalances",
@@ -60,7 +61,9 @@ func (r Reason) IsObservation() bool {
 func (r Reason) String() string { return reasonNames[r] }
 
 var remedies = map[Reason]string{
-	ConsumerRefused:   "Correct what the error names, and restart the consumers that have stopped.",
+	ConsumerRefused: "Correct what the error names, and restart the consumers that have stopped.",
+	NotReady: "A topic of the topology is missing, could not be created, or has the wrong number of partitions. The application's " +
+		"log names it. Correct that, and restart the instances that have stopped.",
 	DuplicateInstance: "Give each process its own group.instance.id, or stop one of them.",
 	PollTimeout:       "If processing is slow, poll fewer records at a time (max.poll.records), or raise max.poll.interval.ms.",
 	RepeatedRejoins: "Check whether the application keeps changing its subscription, or whether topics that match its pattern " +
@@ -118,8 +121,10 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 	switch c.Reason {
 	case ConsumerRefused:
 		x.explainRefusedConsumer(c)
+	case NotReady:
+		x.Summary = "The streams group cannot assign its tasks"
 	case DuplicateInstance, RefusedJoin:
-		x.explainRefusal(c)
+		x.explainRefusal(g, c)
 	case PollTimeout:
 		x.Summary = "Members keep exceeding their max.poll.interval.ms (" + units.Millis(int64(c.Events[0].MaxPollMs)) + ")"
 	case RepeatedRejoins:
@@ -180,10 +185,6 @@ func (x *Explanation) explainPartitions(g *Group, c Cause) {
 		}
 	case Rebalancing:
 		x.Summary = "The group is rebalancing: " + records + " in partitions that have no owner yet"
-		if g.State == "NotReady" {
-			x.Summary = "The streams group is not ready: " + records + " in partitions that have no owner yet"
-			x.Remedy = "A topic of the topology is missing, or has the wrong number of partitions. The application's log names it."
-		}
 		x.observeUnowned(g, c)
 	case Unassigned:
 		x.Summary = "No member is assigned partitions with " + units.Plural(c.Records, "unread record")

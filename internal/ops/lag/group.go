@@ -375,6 +375,8 @@ func (g *Group) WhyLagIsUnknown() string {
 		return fmt.Sprintf("partition %s-%d: %s", g.Offsets[i].Topic, g.Offsets[i].Partition, g.Offsets[i].Error)
 	case g.HasUnstarted:
 		return "a partition has records, but no committed offset yet"
+	case g.State == stateNotReady:
+		return "the streams group is not ready, and has assigned no partitions"
 	}
 	return "the assigned partitions are not known, as during a rebalance"
 }

@@ -131,20 +131,22 @@ func TestStreamsGroup_RetentionWaitsForIt(t *testing.T) {
 	})
 }
 
-func TestStreamsGroup_ThatIsNotReadyIsNotSaidToRebalance(t *testing.T) {
+func TestStreamsGroup_ThatIsNotReadyHasNoOtherCause(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
 		f.Start()
 		f.CreateTopic(f.Admin, "orders", 1, 1)
 		f.Produce(f.Admin, "orders", 0, 0, 10)
-		f.SeekGroup("words", "orders", 4)
 		m := brokertest.NewStreamsMember(t, f.Admin, "words", "a", "orders", "missing")
-		m.AwaitSays("status 1", "missing")
-		m.Run(time.Minute)
-		g := explainWords(f)
-		causes := g.Causes()
-		if g.State != "NotReady" || len(causes) != 1 || !strings.Contains(g.ExplainCause(causes[0]).Summary, "not ready: 6 records") {
-			t.Errorf("state %s with the causes %+v, want NotReady as the only cause", g.State, causes)
+		for _, offsets := range []string{"without", "with"} {
+			m.AwaitSays("status 1", "missing")
+			m.Run(time.Minute)
+			g := explainWords(f)
+			if causes := g.Causes(); g.State != "NotReady" || len(causes) != 1 || causes[0].Reason != lag.NotReady {
+				t.Errorf("%s offsets: state %s with the causes %+v, want NotReady as the only cause", offsets, g.State, causes)
+			}
+			m.Leave()
+			f.SeekGroup("words", "orders", 4)
 		}
 	})
 }
