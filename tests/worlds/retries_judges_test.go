@@ -124,7 +124,7 @@ func (x *retries) judgeEnds(finished time.Time) {
 	for _, r := range c.jobs {
 		p := placeOf(r)
 		for _, l := range letters[p] {
-			if _, isAllowed := x.finalFailureAt(r, l.written); !isAllowed || l.value != string(r.Value) {
+			if _, isAllowed := x.finalFailureAt(r, x.writtenAt(l)); !isAllowed || l.value != string(r.Value) {
 				x.w.fail("%v is a dead letter at %s for no reason of its own: job %s, delivery %d",
 					p, x.w.stamp(l.written), l.value, l.count)
 			}
@@ -141,6 +141,16 @@ func (x *retries) judgeEnds(finished time.Time) {
 		}
 		x.w.tried("given up")
 	}
+}
+
+// writtenAt returns a dead letter's timestamp, or the time of the delivery that it names if that is later. The timestamp is the
+// cluster time, which is too early for a moment after heartbeats were delayed.
+func (x *retries) writtenAt(l deadLetter) time.Time {
+	attempts := x.attempts[l.of]
+	if i := slices.IndexFunc(attempts, func(a *attempt) bool { return a.count == l.count }); i >= 0 && attempts[i].at.After(l.written) {
+		return attempts[i].at
+	}
+	return l.written
 }
 
 // finalFailureAt returns the earliest time at which a record may have failed permanently, and whether that was no

@@ -42,7 +42,7 @@ type receivedReading struct {
 }
 
 // Add records a broker's clock reading that arrived at `now`. Only differences between such arrival times are used,
-// so an error in the controller's own wall clock has no effect.
+// so an error in the controller's own wall clock has no effect. A delayed reading makes its clock seem behind by that delay.
 func (r *Readings) Add(broker kafka.BrokerID, reading Reading, now time.Time) {
 	if r.of == nil {
 		r.of = map[kafka.BrokerID]receivedReading{}
