@@ -144,7 +144,7 @@ func (c *checkerState) round(ctx context.Context, image *meta.Image, w *walker) 
 	if err := c.s.reportDamage(ctx, c.claim, reports...); err != nil {
 		return err
 	}
-	// The restore point has expired, so the damage was not recorded. Discard this progress, because later points
+	// The restore point has expired, so the damage may not be recorded. Discard this progress, because later points
 	// may list the same objects.
 	if len(reports) > 0 && !c.image().Archive().Keeps(w.Point) {
 		return nil

@@ -61,6 +61,11 @@ func (s *Service) reportDamage(ctx context.Context, claim controller.Claim, repo
 		for i := range some {
 			f := &some[i]
 			f.Found, f.Text = s.clusterTime(), strings.ToValidUTF8(f.Text, "?")
+			// The controller ignores the objects of an expired point, because they may be deleted. A failing object is not,
+			// and its point may well expire during the minute for which it is tried.
+			if f.Cause == string(objects.Failing) && !f.IsPoint() && !image.Archive().Keeps(f.In) {
+				f.In = meta.PointID{}
+			}
 		}
 		if err := s.submit(ctx, controller.NoteDamage{Claim: claim, Objects: some}); err != nil {
 			return fmt.Errorf("record the damage of %s: %w", some[0].Name, err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/finding"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/archivestatus"
@@ -178,4 +179,20 @@ func TestFailing_ARestoreSkipsALaterDeniedChunkOnlyWithTheFlag(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The point that a scrub reads expires during the minute for which its broker tries the chunk, and each further broker needs a minute.
+func TestFailing_AChunkCountsAsDamagedAlthoughItsPointHasExpired(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := fixture.StartArchiveCluster(t, 3, config.ArchiveIntervalKey, "5000", config.ArchiveScrubKey, "10000")
+		backUpThreeChunks(v)
+		setForAll(v, config.ArchiveHistoryKey, "20000")
+		id, chunk := v.PartitionID("orders", 0), v.Stored(".chunk")[0]
+		<-time.After(time.Minute)
+		denyReads(v, chunk)
+		polling.Within(90*time.Second).Until(t, "the chunk is recorded as damaged", func() bool {
+			return len(v.Metadata().DamagedObjectsOf(id)) > 0
+		})
+		v.WantRestored("orders", v.VerifiedPoint(), v.Records("orders"))
+	})
 }
