@@ -24,11 +24,13 @@ type streams struct {
 	isShutDown bool             // a member has asked all members to stop
 
 	// The remaining fields are kept only in memory.
-	isNew      bool                        // the first member has joined since the group was loaded
+	isNew      bool                        // the first member has joined since the group was loaded, and no topology was ready since
 	resolution *streamstopology.Resolution // of the current target; nil until a job has run
 	standbys   int                         // the setting with which the last job began
 	createAt   kafka.Timestamp             // when the next attempt to create internal topics may begin
 	endpoints  endpointMap
+	// shutdownEnds is when every member has either heard of the shutdown or lost its session. It is 0 until the next heartbeat after a load.
+	shutdownEnds kafka.Timestamp
 }
 
 func newStreams(topology *streamstopology.Topology) *streams {
@@ -129,6 +131,8 @@ type StreamsReply struct {
 	// Create lists missing internal topics. The caller tries to create them with the member's permissions, for at most
 	// CreationMillis. If it fails, it passes the reason to NotCreated.
 	Create []wire.TopicInfo
+	// MayHaveRun is false if the group has had no tasks since it was last empty.
+	MayHaveRun bool
 }
 
 // CreationMillis is the time between two attempts to create the internal topics of a group.
@@ -146,8 +150,7 @@ func (r *StreamsReply) NotCreated(why string) {
 // StreamsHeartbeat is Heartbeat for a StreamsGroupHeartbeat request. g must be the result of For.
 func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, after effect.Seq, no *Refusal) {
 	x := g.streams
-	beginsShutdown := r.streams.q.ShutdownApplication && !x.isShutDown
-	if beginsShutdown && !s.Writable {
+	if r.streams.q.ShutdownApplication && !x.isShutDown && !s.Writable {
 		return nil, 0, Unwritable()
 	}
 	if m := g.members[r.id]; m != nil {
@@ -157,10 +160,7 @@ func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, afte
 	if no != nil {
 		return nil, 0, no
 	}
-	if beginsShutdown && len(g.members) > 0 {
-		x.isShutDown, g.changedAt = true, s.Now
-		s.Write(g.record())
-	}
+	g.updateShutdown(s, r.streams.q.ShutdownApplication)
 	reply = &StreamsReply{Response: wire.NewStreamsGroupHeartbeatResponse()}
 	reply.Response.MemberID, reply.Response.MemberEpoch, reply.Response.Status = r.id, r.q.MemberEpoch, g.statuses()
 	if r.q.MemberEpoch < 0 {
@@ -171,11 +171,27 @@ func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, afte
 		g.plan.schedule(s.Now)
 	}
 	if x.status() == streamstopology.MissingInternalTopics && s.Now >= x.createAt && !g.plan.outdated {
-		reply.Create, x.createAt = x.resolution.Create, s.Now+CreationMillis
+		reply.Create, reply.MayHaveRun, x.createAt = x.resolution.Create, !x.isNew, s.Now+CreationMillis
 	}
 	reply.Topics = x.topology.Topics()
 	g.fillStreamsResponse(s, m, r, &reply.Response)
 	return reply, m.seq, nil
+}
+
+// updateShutdown begins the shutdown that a member asks for, and ends it a session timeout later. Kafka waits for an empty group,
+// which never comes if a supervisor keeps restarting the instances.
+func (g *Group) updateShutdown(s *Step, isAsked bool) {
+	x, was := g.streams, g.streams.isShutDown
+	switch {
+	case isAsked && len(g.members) > 0, was && x.shutdownEnds == 0:
+		x.isShutDown, x.shutdownEnds = true, s.Now+s.Streams.Session
+	case s.Now >= x.shutdownEnds && s.Writable:
+		x.isShutDown = false
+	}
+	if x.isShutDown != was {
+		g.changedAt = s.Now
+		s.Write(g.record())
+	}
 }
 
 // These are Kafka's defaults for two values that only tell a client how to report the state of its tasks.

@@ -52,4 +52,5 @@ func (g *Group) adoptResolution(s *Step, resolution *streamstopology.Resolution)
 		g.changedAt = s.Now
 	}
 	g.streams.resolution, g.streams.endpoints.isFresh = resolution, false
+	g.streams.isNew = g.streams.isNew && resolution.Status != streamstopology.Ready
 }

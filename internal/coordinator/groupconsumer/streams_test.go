@@ -322,6 +322,24 @@ func TestStreams_AShutdownReachesAllMembersUntilTheGroupIsEmpty(t *testing.T) {
 	a.want("in the next run", z.statuses(), "[]")
 }
 
+// A client that has heard of the shutdown stops without leaving, so a supervisor's restarts never let the group become empty.
+func TestStreams_AShutdownEndsAfterASessionTimeout(t *testing.T) {
+	a := newApplication(t)
+	x := a.start(streamsJoin("a", "P"))
+	a.run()
+	q := x.beat()
+	q.ShutdownApplication = true
+	a.send(x, q)
+	for range a.streams.Session/2000 - 1 {
+		a.run()
+	}
+	a.want("within the session timeout", a.start(streamsJoin("b", "Q")).statuses(), "[4]")
+	a.run()
+	a.run()
+	a.reload(t)
+	a.want("after it", a.start(streamsJoin("c", "R")).statuses(), "[]")
+}
+
 func TestStreams_TheProcessWithTheStateGetsTheTask(t *testing.T) {
 	for _, owner := range []int{0, 1} {
 		a := newApplication(t)

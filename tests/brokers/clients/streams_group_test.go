@@ -151,6 +151,25 @@ func TestStreamsGroup_ThatIsNotReadyHasNoOtherCause(t *testing.T) {
 	})
 }
 
+func TestStreamsGroup_DoesNotReplaceAChangelogThatIsDeletedWhileItRuns(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := fixture.NewTxnCluster(t, 2, 3)
+		f.Start()
+		f.CreateTopic(f.Admin, "orders", 1, 3)
+		m := joinWords(f, "orders")
+		id := brokertest.SoftDelete(t, f.Admin, "words-changelog")
+		m.AwaitSays("status 3", "topic undelete")
+		f.Coordinator(f.Admin, "words").Kill(1)
+		m.AwaitSays("status 3", "topic undelete")
+		brokertest.UndeleteAs(t, f.Admin, id, "words-changelog")
+		m.AwaitTasks("0_0 1_0").Leave()
+
+		// A reset deletes the internal topics while the application is stopped.
+		brokertest.SoftDelete(t, f.Admin, "words-changelog")
+		m.AwaitTasks("0_0 1_0")
+	})
+}
+
 func TestStreamsGroup_NeedsFeatureLevel35(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		f := fixture.NewTxnCluster(t, 2, 1)
