@@ -47,6 +47,7 @@
 //     reconciled.
 //   - DescribeGroups also describes these groups, using the closest state of a classic group.
 //   - An empty streams group accepts another topology. Streams groups have no warm-up tasks and no client tags.
+//   - If an internal topic of a running streams application is deleted, it is not created again, and the members keep their tasks.
 //   - The shutdown of a streams application ends after a session timeout, and not only when its group is empty.
 //
 // # File map

@@ -24,12 +24,12 @@ type streams struct {
 	isShutDown bool             // a member has asked all members to stop
 
 	// The remaining fields are kept only in memory.
-	isNew      bool                        // the first member has joined since the group was loaded, and no topology was ready since
+	isNew      bool                        // the first member has joined since the group was loaded
 	resolution *streamstopology.Resolution // of the current target; nil until a job has run
 	standbys   int                         // the setting with which the last job began
 	createAt   kafka.Timestamp             // when the next attempt to create internal topics may begin
 	endpoints  endpointMap
-	// shutdownEnds is when every member has either heard of the shutdown or lost its session. It is 0 until the next heartbeat after a load.
+	// shutdownEnds is when every member has either heard of the shutdown or lost its session. A load leaves it 0.
 	shutdownEnds kafka.Timestamp
 }
 
@@ -131,8 +131,6 @@ type StreamsReply struct {
 	// Create lists missing internal topics. The caller tries to create them with the member's permissions, for at most
 	// CreationMillis. If it fails, it passes the reason to NotCreated.
 	Create []wire.TopicInfo
-	// MayHaveRun is false if the group has had no tasks since it was last empty.
-	MayHaveRun bool
 }
 
 // CreationMillis is the time between two attempts to create the internal topics of a group.
@@ -171,7 +169,7 @@ func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, afte
 		g.plan.schedule(s.Now)
 	}
 	if x.status() == streamstopology.MissingInternalTopics && s.Now >= x.createAt && !g.plan.outdated {
-		reply.Create, reply.MayHaveRun, x.createAt = x.resolution.Create, !x.isNew, s.Now+CreationMillis
+		reply.Create, x.createAt = x.resolution.Create, s.Now+CreationMillis
 	}
 	reply.Topics = x.topology.Topics()
 	g.fillStreamsResponse(s, m, r, &reply.Response)

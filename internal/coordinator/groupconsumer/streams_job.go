@@ -1,16 +1,21 @@
 package groupconsumer
 
 import (
+	"slices"
+
 	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/coordinator/streamstopology"
 )
 
-// assignTasks is Run for a streams group. No member gets a task until all topics of the topology exist and fit.
+// assignTasks is Run for a streams group. No member gets a first task until all topics of the topology exist and fit.
 func (j *Job) assignTasks(metadata Metadata) *Result {
 	resolution := streamstopology.Resolve(j.topology, func(topic string) (int32, bool) {
 		_, partitions := metadata.Topic(topic)
 		return int32(partitions), partitions > 0
 	})
+	if j.hasRun {
+		resolution = resolution.AfterStart()
+	}
 	input := groupassignor.TaskGroup{Standbys: j.standbys, Offsets: map[string][]groupassignor.TaskOffset{}}
 	for _, sub := range resolution.Subtopologies {
 		input.Subtopologies = append(input.Subtopologies, groupassignor.Subtopology{Tasks: int(sub.Tasks), Stateful: sub.Stateful})
@@ -35,6 +40,14 @@ func (j *Job) assignTasks(metadata Metadata) *Result {
 	return result
 }
 
+// hasRun reports whether the streams group's current members have been given tasks. After a load, only their targets show that.
+func (g *Group) hasRun() bool {
+	if r := g.streams.resolution; r != nil && len(r.Subtopologies) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(g.deadlines, func(m *member) bool { return len(m.target) > 0 })
+}
+
 func byRole(list []partition) (tasks groupassignor.Tasks) {
 	for _, p := range list {
 		if isStandby(p) {
@@ -52,5 +65,4 @@ func (g *Group) adoptResolution(s *Step, resolution *streamstopology.Resolution)
 		g.changedAt = s.Now
 	}
 	g.streams.resolution, g.streams.endpoints.isFresh = resolution, false
-	g.streams.isNew = g.streams.isNew && resolution.Status != streamstopology.Ready
 }

@@ -57,9 +57,10 @@ type Job struct {
 	assignor string
 	patterns bool
 	members  []memberSnapshot
-	// topology and standbys are set for a streams group.
+	// The remaining fields are set for a streams group.
 	topology *streamstopology.Topology
 	standbys int
+	hasRun   bool
 }
 
 // HasPatterns reports whether the job has to match regex subscriptions against all topics, which may be slow.
@@ -106,7 +107,7 @@ func (g *Group) startJob(s *Step) *Job {
 	}
 	if g.streams != nil {
 		g.streams.standbys = s.Streams.Standbys
-		job.topology, job.standbys = g.streams.topology, s.Streams.Standbys
+		job.topology, job.standbys, job.hasRun = g.streams.topology, s.Streams.Standbys, g.hasRun()
 	}
 	return job
 }

@@ -18,7 +18,7 @@ const (
 	StuckSharePartition Reason = iota
 	// ConsumerRefused means that the brokers refuse a consumer's requests, or that a member may not read. It sets Events.
 	ConsumerRefused
-	NotReady // NotReady means that a streams group has no tasks, because of its topics.
+	NotReady // NotReady means that a topic of a streams group is missing or does not fit.
 	// DuplicateInstance means that two processes have used one group.instance.id. It sets Events.
 	DuplicateInstance
 	PollTimeout     // PollTimeout means that members keep going for a stated poll timeout. It sets Events.
@@ -115,7 +115,7 @@ func (g *Group) Causes() []Cause {
 		c.list = append(c.list, Cause{Reason: PendingOffsets, Places: partitions, By: by})
 	}
 	for i := range g.Members {
-		if m := &g.Members[i]; m.Reconciling != nil && len(m.Releasing) > 0 {
+		if m := &g.Members[i]; m.Reconciling != nil && len(m.Releasing) > 0 && g.State != stateNotReady {
 			c.list = append(c.list, Cause{Reason: PendingRevocation, Places: m.Releasing.Partitions(), Member: m})
 		}
 	}

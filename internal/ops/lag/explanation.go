@@ -122,7 +122,7 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 	case ConsumerRefused:
 		x.explainRefusedConsumer(c)
 	case NotReady:
-		x.Summary = "The streams group cannot assign its tasks"
+		x.Summary = "The streams group cannot process all its input"
 	case DuplicateInstance, RefusedJoin:
 		x.explainRefusal(g, c)
 	case PollTimeout:

@@ -376,7 +376,7 @@ func (g *Group) WhyLagIsUnknown() string {
 	case g.HasUnstarted:
 		return "a partition has records, but no committed offset yet"
 	case g.State == stateNotReady:
-		return "the streams group is not ready, and has assigned no partitions"
+		return "the streams group is not ready"
 	}
 	return "the assigned partitions are not known, as during a rebalance"
 }

@@ -9,13 +9,11 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - Every heartbeat needs Describe on the topics of the topology, and not only the first.
-//   - An internal topic is not created again while the application runs and the deleted one can be brought back.
 //   - Packages groupconsumer and streamstopology list the others.
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -49,7 +47,7 @@ func (a *API) streamsGroupHeartbeat(r *Request) (*Reply, Pending) {
 			return a.refusedStreamsHeartbeat(kept, q.Group, no)
 		}
 		a.noteRequest(kept, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrNone)
-		if code, why := a.createInternalTopics(ctx, kept, reply); code != kafka.ErrNone {
+		if code, why := a.createInternalTopics(ctx, kept, reply.Create); code != kafka.ErrNone {
 			a.complainOfHeartbeat(kept, q.Group, code, why)
 			reply.NotCreated(why)
 		}
@@ -118,19 +116,14 @@ func (a *API) refusedStreamsHeartbeat(r *Request, group string, no *groupconsume
 }
 
 // createInternalTopics creates the topics as a CreateTopics request of the same client would. It returns the first refusal.
-func (a *API) createInternalTopics(ctx context.Context, r *Request, asked *groupconsumer.StreamsReply) (code kafka.ErrorCode, why string) {
+func (a *API) createInternalTopics(ctx context.Context, r *Request, topics []wire.TopicInfo) (code kafka.ErrorCode, why string) {
 	var command controller.CreateTopics
 	refuse := func(topic string, with kafka.ErrorCode, reason string) {
 		if code == kafka.ErrNone && with != kafka.ErrNone && with != kafka.ErrTopicAlreadyExists {
 			code, why = with, fmt.Sprintf("the internal topic %q was not created: %s", topic, reason)
 		}
 	}
-	for _, info := range asked.Create {
-		if asked.MayHaveRun && len(slices.Collect(a.o.Quorum.Image().DeletedAs(info.Topic))) > 0 {
-			return kafka.ErrPolicyViolation, fmt.Sprintf("the internal topic %q was deleted, and an empty one would lose the application's "+
-				"state: bring it back with `holdfast topic undelete`, or stop all instances until the group is empty, to start without "+
-				"that state", info.Topic)
-		}
+	for _, info := range topics {
 		t := wire.CreateTopicsRequestTopic{Topic: info.Topic, NumPartitions: info.NumPartitions, ReplicationFactor: info.ReplicationFactor}
 		for _, c := range info.Configs {
 			t.Configs = append(t.Configs, wire.CreateTopicsRequestTopicConfig{Name: c.Key, Value: &c.Value})

@@ -160,9 +160,14 @@ func TestStreamsGroup_DoesNotReplaceAChangelogThatIsDeletedWhileItRuns(t *testin
 		id := brokertest.SoftDelete(t, f.Admin, "words-changelog")
 		m.AwaitSays("status 3", "topic undelete")
 		f.Coordinator(f.Admin, "words").Kill(1)
+		m.AwaitTasks("0_0 1_0").Run(time.Minute)
 		m.AwaitSays("status 3", "topic undelete")
 		brokertest.UndeleteAs(t, f.Admin, id, "words-changelog")
-		m.AwaitTasks("0_0 1_0").Leave()
+		m.Run(time.Minute)
+		if m.Says != "" || m.Tasks() != "0_0 1_0" {
+			t.Errorf("after the undelete the member has the tasks %q, and is told %q", m.Tasks(), m.Says)
+		}
+		m.Leave()
 
 		// A reset deletes the internal topics while the application is stopped.
 		brokertest.SoftDelete(t, f.Admin, "words-changelog")
