@@ -35,7 +35,7 @@ type Resolution struct {
 }
 
 // AfterStart returns the resolution for an application that has already run. An internal topic that it lacks was deleted, and an
-// empty one would lose its state. The tasks stay, because a client that revokes them can commit input whose output has failed.
+// empty one would lose its state. The tasks stay, so that stores in memory survive until the topic is back.
 func (r *Resolution) AfterStart() *Resolution {
 	if r.Status != MissingInternalTopics {
 		return r
