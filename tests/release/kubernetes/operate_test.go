@@ -150,16 +150,30 @@ func slowDNS(t *testing.T, r *release) {
 		r.awaitHealth(t, 3)
 		said := r.sh(t, "kubectl -n logs logs -l app.kubernetes.io/name=holdfast --prefix --tail=-1 --since-time="+since)
 		t.Logf("the cluster was healthy after %v", time.Since(began).Round(time.Second))
-		otherCause := regexp.MustCompile("cluster recover|firewall|waiting for the controller")
+		otherCause, reached := regexp.MustCompile("cluster recover|firewall"), firstTime(said, `msg="connected to a broker" broker=1 `)
 		for line := range strings.Lines(said) {
+			// Once a broker has connected to the new pod, nothing tells that pod of an outdated address.
+			isEarly := reached == "" || logTime.FindString(line) < reached
 			if strings.Contains(line, "DNS") {
 				t.Log(line)
-			} else if otherCause.MatchString(line) {
+			} else if otherCause.MatchString(line) || isEarly && strings.Contains(line, "waiting for the controller") {
 				t.Errorf("a message about the wait does not name the DNS: %s", line)
 			}
 		}
 	})
 	r.audit(t, "a replaced pod while the DNS caches its old address")
+}
+
+var logTime = regexp.MustCompile(`time=\S+`)
+
+// firstTime returns the earliest time of the log lines that contain a text, or "". Such times sort as strings.
+func firstTime(logs, text string) (first string) {
+	for line := range strings.Lines(logs) {
+		if at := logTime.FindString(line); strings.Contains(line, text) && (first == "" || at < first) {
+			first = at
+		}
+	}
+	return first
 }
 
 // rootVolume gives a broker a hostPath volume of root, to which Kubernetes does not apply fsGroup.
