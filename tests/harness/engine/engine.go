@@ -68,9 +68,9 @@ func Start(tb testing.TB) *Engine {
 	if os.Getuid() != 0 {
 		rig.Missing(tb, "root", "only root makes namespaces")
 	}
-	for _, name := range []string{"podman", "runc", "iptables", "ip"} {
+	for _, name := range []string{"podman", "runc", "iptables", "ip", "kcat"} {
 		if _, err := exec.LookPath(name); err != nil {
-			rig.Missing(tb, "podman", "no "+name+"; apt-get install podman runc conmon netavark aardvark-dns iptables iproute2")
+			rig.Missing(tb, "podman", "no "+name+"; apt-get install podman runc conmon netavark aardvark-dns iptables iproute2 kcat")
 		}
 	}
 	dir, err := os.MkdirTemp("", "holdfast-podman-")
