@@ -81,6 +81,7 @@ func TestUserApply_TheFileOfTheGuide(t *testing.T) {
 		t.Fatalf("something was changed: %s", got)
 	}
 	x.apply(file).want(t, 0, "created | allow write on topic invoices from 10.0.0.0/8", "each user | created | request_percentage 50")
+	x.run("hunter-env", "user", "alter", "billing", "--password-stdin", "--mechanism", "SCRAM-SHA-256,SCRAM-SHA-512").want(t, 0)
 	x.logsIn("billing", "hunter-env")
 	x.run("", "acl", "create", "other", "--allow", "read", "--topic", "t").want(t, 0)
 	full := x.state()

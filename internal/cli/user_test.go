@@ -61,7 +61,7 @@ func TestUser_LifeOfOne(t *testing.T) {
 	user("", "create", "").want(t, 1, "name of the user is missing")
 	user("", "create", "ANONYMOUS").want(t, 1, "have not logged in")
 	listed := user("", "list", "-O", "wide").want(t, 0, "alice",
-		"SCRAM-SHA-256 (8192 iterations), SCRAM-SHA-512 (8192 iterations)", `=,"x y`)
+		"SCRAM-SHA-512 (8192 iterations)", `=,"x y`)
 	if strings.Contains(listed.out, r.Password) {
 		t.Error("the password is shown again")
 	}
@@ -133,7 +133,8 @@ func TestUser_BothMechanismsAtOnce(t *testing.T) {
 func TestOperator_FirstAdministrator(t *testing.T) {
 	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "SASL_PLAINTEXT://127.0.0.1:0"})
 	withSecret := []string{"-b", addr, "-X", "broker.secret.file=" + secret}
-	hf(t, "first\n", append([]string{"user", "create", "admin", "--password-stdin"}, withSecret...)...).want(t, 0, "admin: created")
+	hf(t, "first\n", append([]string{"user", "create", "admin", "--password-stdin", "--mechanism", "SCRAM-SHA-256,SCRAM-SHA-512"},
+		withSecret...)...).want(t, 0, "admin: created")
 	login := scram.Auth{User: "admin", Pass: "first"}
 	for _, m := range []sasl.Mechanism{login.AsSha256Mechanism(), login.AsSha512Mechanism()} {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.SASL(m))

@@ -110,6 +110,23 @@ func passwordListener(c *config.Broker) string {
 
 var passwordMechanisms = []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512}
 
+// commonSCRAM returns the SCRAM mechanisms that every listener with SCRAM offers.
+func commonSCRAM(c *config.Broker) []string {
+	common := []string{kafka.ScramSHA256, kafka.ScramSHA512}
+	hasSCRAM := false
+	for _, l := range c.Listeners {
+		offered := c.Login(l.Name).Mechanisms
+		if slices.Contains(offered, kafka.ScramSHA256) || slices.Contains(offered, kafka.ScramSHA512) {
+			hasSCRAM = true
+			common = slices.DeleteFunc(common, func(m string) bool { return !slices.Contains(offered, m) })
+		}
+	}
+	if !hasSCRAM {
+		return nil
+	}
+	return common
+}
+
 // listenerForMechanisms returns the first listener that enables one of the SASL mechanisms and has no stricter
 // client certificate requirement than an HTTP endpoint with the TLS settings `own`. It returns "" if there is none.
 func listenerForMechanisms(c *config.Broker, own *config.TLS, mechanisms ...string) string {

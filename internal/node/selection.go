@@ -26,7 +26,7 @@ func (n *Node) briefView() admin.View {
 		return n.viewOfStart()
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
-	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
+	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image), SCRAM: commonSCRAM(n.o.Config),
 		Losses: func() report.LossLedger { return lossLedger(image) }, Large: n.isLarge(image),
 		Unsettled: func(absent healthcheck.Absent) report.Unsettled {
 			return unsettledOf(image.Served().Topics(), absent, admin.UnsettledMax)

@@ -60,7 +60,8 @@ func createUser(t *testing.T, p rig.Place) {
 	if err := os.WriteFile(password, []byte(rig.Password), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	create := p.Tool(t.Context(), rig.Binary(t), "user", "create", rig.User, "--password-file", password)
+	create := p.Tool(t.Context(), rig.Binary(t), "user", "create", rig.User, "--password-file", password,
+		"--mechanism", "SCRAM-SHA-256,SCRAM-SHA-512")
 	if out, err := create.CombinedOutput(); err != nil {
 		t.Fatalf("create a user: %v\n%s", err, out)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/security"
@@ -187,7 +188,11 @@ func (c *adminCreation) try(ctx context.Context) (existed bool, err error) {
 	if err := cmp.Or(append(refusals, err)...); err != nil {
 		return false, err
 	}
+	mechanism := accessadmin.DefaultMechanism(ctx, c.Conn)
+	if mechanism != kadm.ScramSha512 {
+		c.Talk("the brokers offer only %s: set that as sasl.mechanism in the client files in admin/", mechanism)
+	}
 	user := accessadmin.NewPassword{User: administrator, Password: c.password, Iterations: accessadmin.DefaultIterations,
-		Want: accessadmin.DefaultMechanisms()}
+		Want: []kadm.ScramMechanism{mechanism}}
 	return false, user.Set(ctx, adm)
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
 )
@@ -83,7 +85,8 @@ func (a *App) userApplyCommand() *cobra.Command {
 // apply plans and validates all changes first, and only then makes them.
 func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o applyOptions) error {
 	has, err := cluster.read(ctx)
-	p := planner{has: has, o: o, passwords: passwordStore{a, w.secrets, o.secrets}}
+	p := planner{has: has, o: o, passwords: passwordStore{a, w.secrets, o.secrets},
+		defaultMechanism: sync.OnceValue(func() kadm.ScramMechanism { return accessadmin.DefaultMechanism(ctx, a.Conn) })}
 	if err == nil {
 		err = p.plan(w.subjects)
 	}

@@ -41,7 +41,7 @@ type subject struct {
 
 // desiredLogin is a user's desired SCRAM mechanisms and the source of the password.
 type desiredLogin struct {
-	mechanisms []kadm.ScramMechanism // If mechanisms is empty, the user keeps its current mechanisms, and a new user gets both.
+	mechanisms []kadm.ScramMechanism // If mechanisms is empty, the user keeps its current mechanisms, and a new user gets the default.
 	origin     passwordOrigin
 }
 

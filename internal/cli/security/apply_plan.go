@@ -67,6 +67,8 @@ type planner struct {
 	has       currentState
 	o         applyOptions
 	passwords passwordStore
+	// defaultMechanism returns the SCRAM mechanism of a new user for whom the files name none.
+	defaultMechanism func() kadm.ScramMechanism
 
 	changes   []*change
 	unpruned  int // unpruned counts the removals that were skipped because --prune is not set.
@@ -163,7 +165,7 @@ func (p *planner) planLogin(s *subject) error {
 	case len(has) > 0:
 		want = has
 	default:
-		want = []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
+		want = []kadm.ScramMechanism{p.defaultMechanism()}
 	}
 	missing, extra := lacking(want, has), lacking(has, want)
 	if len(extra) > 0 {

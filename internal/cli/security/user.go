@@ -80,7 +80,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 	var o userPassword
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a user with a password", Args: command.ArgRange(1, 1),
 		ValidArgsFunction: cobra.NoFileCompletions,
-		Long: "The user logs in with SASL and SCRAM-SHA-256 or SCRAM-SHA-512.\n\n" +
+		Long: "The user logs in with SASL and SCRAM-SHA-512, or with SCRAM-SHA-256 if a listener offers only that.\n\n" +
 			"By default, the password is long and random. It is shown only once.",
 		Example: "  holdfast user create alice\n  holdfast user create alice --ask-password\n" +
 			"  holdfast user create ci --password-file /run/secrets/ci\n  holdfast user create ci -O json | jq -r .password",
@@ -88,9 +88,6 @@ func (a *App) userCreateCommand() *cobra.Command {
 			want, err := o.parsed()
 			if err != nil {
 				return err
-			}
-			if len(want) == 0 {
-				want = accessadmin.DefaultMechanisms()
 			}
 			a.warnIfPadded(args[0])
 			password, drawn, err := a.Password(o.source)
@@ -106,6 +103,9 @@ func (a *App) userCreateCommand() *cobra.Command {
 					return failure.WithFix(fmt.Errorf("user %s exists", display.Clean(args[0])),
 						"`%s` changes the password.", shell.Holdfast("user alter", args[0]))
 				}
+				if len(want) == 0 {
+					want = append(want, accessadmin.DefaultMechanism(ctx, a.Conn))
+				}
 				change := accessadmin.NewPassword{User: args[0], Password: password, Iterations: o.iterations, Want: want}
 				if err := change.Set(ctx, adm); err != nil {
 					return err
@@ -114,7 +114,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 					Password: drawn})
 			})
 		})}
-	o.flags(a, cmd, "both")
+	o.flags(a, cmd, "one, as above")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

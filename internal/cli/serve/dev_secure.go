@@ -20,7 +20,6 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/client"
 	"holdfast/internal/security/clientfile"
@@ -37,7 +36,8 @@ const (
 // its owner can read the directory.
 type devSecurity struct {
 	dir       string
-	passwords map[string]string // passwords maps user names to passwords.
+	passwords map[string]string   // passwords maps user names to passwords.
+	mechanism kadm.ScramMechanism // mechanism is the one in the client files. It is set when the users are created.
 }
 
 // devClients holds the profile name and the paths of the config files that `dev --secure` writes for clients.
@@ -130,7 +130,7 @@ func (a *app) keptPassword(file string) (string, error) {
 
 // loginAs returns the TLS and SASL configuration for connecting as `user`.
 func (s *devSecurity) loginAs(a *app, user string) (ops.Secured, error) {
-	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+kafka.ScramSHA512, "ssl.ca.location="+s.file("ca.pem"),
+	return a.secureBy("security.protocol="+client.SASLSSL, "sasl.mechanism="+s.mechanism.String(), "ssl.ca.location="+s.file("ca.pem"),
 		"sasl.username="+user, "sasl.password="+s.passwords[user])
 }
 
@@ -160,9 +160,16 @@ func (d *devCluster) enforce(ctx context.Context) error {
 		return err
 	}
 	defer adm.Close()
+	s.mechanism = accessadmin.DefaultMechanism(ctx, asks.Conn)
 	for user, password := range s.passwords {
-		p := accessadmin.NewPassword{User: user, Password: password, Iterations: accessadmin.DefaultIterations,
-			Want: accessadmin.DefaultMechanisms()}
+		want, err := accessadmin.MechanismsOf(ctx, adm, user) // A user from an earlier start keeps its mechanisms.
+		if err != nil {
+			return err
+		}
+		if !slices.Contains(want, s.mechanism) {
+			want = append(want, s.mechanism)
+		}
+		p := accessadmin.NewPassword{User: user, Password: password, Iterations: accessadmin.DefaultIterations, Want: want}
 		if err := p.Set(ctx, adm); err != nil {
 			return err
 		}
@@ -191,7 +198,7 @@ func (d *devCluster) writeClients() error {
 		return err
 	}
 	login := func(user string) clientfile.Login {
-		return clientfile.Login{Brokers: brokers, CA: string(ca), User: user, Password: s.passwords[user]}
+		return clientfile.Login{Brokers: brokers, CA: string(ca), User: user, Password: s.passwords[user], Mechanism: s.mechanism.String()}
 	}
 	for name, text := range map[string][]byte{
 		files.Admin:      login(devAdmin).Java(),

@@ -86,7 +86,7 @@ func createUser(r *console.Request) (dialog.Dialog, error) {
 			return dialog.Proposal{}, failure.Usagef("user %s exists; the list of users has a button that changes the password",
 				display.Clean(name))
 		}
-		want := accessadmin.DefaultMechanisms()
+		want := []kadm.ScramMechanism{accessadmin.DefaultMechanism(r.Context(), r.Conn)}
 		u.Mechanisms = accessadmin.MechanismNames(want)
 		p := dialog.Proposal{Plan: u, LossKinds: u.ACLs.kinds(), Command: shell.Holdfast("user create", name).With("--ask-password"),
 			Button: "Create the user", Next: "/users", Notice: "User " + display.Clean(name) + " was created."}

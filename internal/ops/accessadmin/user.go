@@ -23,11 +23,6 @@ import (
 // iterations make a password harder to guess.
 const DefaultIterations = 8192
 
-// DefaultMechanisms returns the SCRAM mechanisms for which a new user gets a password.
-func DefaultMechanisms() []kadm.ScramMechanism {
-	return []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512}
-}
-
 // NewPassword is a change to a user's SCRAM credentials.
 type NewPassword struct {
 	User, Password string

@@ -3,6 +3,7 @@
 package clientfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -17,6 +18,7 @@ type Login struct {
 	CA          string   // CA has the trusted certificates as PEM.
 	User        string
 	Password    string
+	Mechanism   string // Mechanism is the user's SCRAM mechanism, by default SCRAM-SHA-512.
 	Certificate authority.Pair
 }
 
@@ -29,7 +31,7 @@ func (l Login) common() (list []property) {
 	if l.Password == "" {
 		return append(list, property{"security.protocol", "SSL"})
 	}
-	return append(list, property{"security.protocol", "SASL_SSL"}, property{"sasl.mechanism", kafka.ScramSHA512})
+	return append(list, property{"security.protocol", "SASL_SSL"}, property{"sasl.mechanism", cmp.Or(l.Mechanism, kafka.ScramSHA512)})
 }
 
 // Java returns a properties file for Java clients, Kafka's tools and `holdfast`. It refers to no other file.

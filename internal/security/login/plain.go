@@ -2,6 +2,7 @@ package login
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha256"
@@ -19,10 +20,11 @@ type PlainLogin struct {
 	name     string
 	finished bool
 	proved   *credential.Credential
+	matches  func(*credential.Credential, []byte) bool // matches is passwordMatches, except in tests.
 }
 
 // NewPlain starts a SASL PLAIN authentication.
-func NewPlain(users Users) *PlainLogin { return &PlainLogin{users: users} }
+func NewPlain(users Users) *PlainLogin { return &PlainLogin{users: users, matches: passwordMatches} }
 
 // wrongPassword is the error message that a client gets for both a wrong password and an unknown user.
 const wrongPassword = "Authentication failed: Invalid username or password"
@@ -62,8 +64,8 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 	return []byte{}, true, nil
 }
 
-// verifyPassword reports whether the password is correct for the user. A wrong password and an unknown user take
-// the same time, so timing does not reveal which users exist.
+// verifyPassword reports whether the password is correct for the user. Every refusal hashes the password once with each
+// SCRAM mechanism, so timing does not reveal which users exist, whichever mechanism they have.
 func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 	written, isWritten := p.users.Passwords[name]
 	if isWritten {
@@ -72,23 +74,26 @@ func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 			return true
 		}
 	}
-	c := p.users.Credential(name, credential.SCRAMSHA256)
-	if c == nil {
-		c = p.users.Credential(name, credential.SCRAMSHA512)
+	if !isWritten {
+		p.proved = cmp.Or(p.users.Credential(name, credential.SCRAMSHA256), p.users.Credential(name, credential.SCRAMSHA512))
 	}
-	known := c != nil
-	if !known {
-		c = p.users.Decoy.credential(name, credential.SCRAMSHA256)
+	if p.proved != nil && p.isPasswordOf(p.proved, password) {
+		return true
 	}
-	if !known || isWritten {
-		passwordMatches(c, password)
-		return false
+	for _, m := range []credential.Mechanism{credential.SCRAMSHA256, credential.SCRAMSHA512} {
+		if p.proved == nil || p.proved.Mechanism != m {
+			p.matches(p.users.Decoy.credential(name, m), password)
+		}
 	}
-	p.proved = c
+	return false
+}
+
+// isPasswordOf checks a password against a stored credential, and caches a correct one.
+func (p *PlainLogin) isPasswordOf(c *credential.Credential, password []byte) bool {
 	if p.users.Cache == nil {
-		return passwordMatches(c, password)
+		return p.matches(c, password)
 	}
-	right := p.users.Cache.Knows(c, password) || passwordMatches(c, password)
+	right := p.users.Cache.Knows(c, password) || p.matches(c, password)
 	if right {
 		p.users.Cache.Learn(c, password)
 	}

@@ -18,7 +18,7 @@ func orIntroduction(brief func() View, whole http.HandlerFunc) http.HandlerFunc 
 			return
 		}
 		v := brief()
-		answer(w, report.Introduction{Broker: v.Broker, ClusterID: v.ClusterID, Members: v.Members, Large: v.Large})
+		answer(w, report.Introduction{Broker: v.Broker, ClusterID: v.ClusterID, Members: v.Members, Large: v.Large, SCRAM: v.SCRAM})
 	}
 }
 

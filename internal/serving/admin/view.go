@@ -79,6 +79,8 @@ type View struct {
 	Losses func() report.LossLedger
 	// Moves is nil except on the active controller.
 	Moves *Reassignments
+	// SCRAM lists the mechanisms that every listener with SCRAM offers.
+	SCRAM []string
 	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
 	Large     bool
 	Unsettled func(healthcheck.Absent) report.Unsettled

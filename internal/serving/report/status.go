@@ -50,6 +50,8 @@ type Introduction struct {
 	Members   []Member       `json:"members,omitempty"` // none while it starts
 	// Large: the cluster has too many partitions to ask for all at once. UnsettledRoute says how they are.
 	Large bool `json:"large,omitempty"`
+	// SCRAM lists the mechanisms that every listener with SCRAM offers.
+	SCRAM []string `json:"scram_mechanisms,omitempty"`
 }
 
 // NetworkStatus is the open connections of all listeners, and their bytes since the broker's start.
