@@ -418,9 +418,8 @@ func (a *app) explainStart(b *config.Broker, err error) error {
 		return failure.WithFix(err, "Another program is already listening there; `holdfast cluster info -b HOST:PORT` shows if it "+
 			"is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
-		return failure.WithFix(err, "The disk of %s is full. Make it larger, or delete other files on it; every file in that "+
-			"directory is needed.\nThen start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.",
-			b.DataDir)
+		return failure.WithFix(err, "Make room for %s, but delete nothing in that directory: every file there is needed.\n"+
+			"Then start the broker again: `holdfast topic delete --now` and a shorter retention.ms free space.", b.DataDir)
 	case errors.Is(err, os.ErrPermission):
 		return failure.WithFix(err, "%s", a.thisProcess().permissionAdvice(b.DataDir, err))
 	}

@@ -2,7 +2,6 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"holdfast/internal/cluster/controller"
@@ -27,7 +26,6 @@ func (a *API) intend(ctx context.Context, r *Request, q operation.Intent) (opera
 // intentCommand returns the controller command for an intent. It returns an error if the request is
 // invalid, or if the reassignment planner finds that the operation cannot be carried out.
 func (a *API) intentCommand(ctx context.Context, q operation.Intent) (controller.Command, error) {
-	refuse := func(code kafka.ErrorCode, why string) error { return &controller.Error{Code: code, Message: why} }
 	stages := map[int8]meta.Stage{wire.IntentCancelDrain: meta.Staying, wire.IntentDrain: meta.Draining,
 		wire.IntentDecommission: meta.Leaving}
 	stage, marks := stages[q.Kind]
@@ -37,9 +35,9 @@ func (a *API) intentCommand(ctx context.Context, q operation.Intent) (controller
 	case q.Kind == wire.IntentBalance, q.Kind == wire.IntentStopBalance:
 		return controller.SetBalancing{On: q.Kind == wire.IntentBalance}, nil
 	case !marks:
-		return nil, refuse(kafka.ErrInvalidRequest, fmt.Sprintf("intent %d is not known", q.Kind))
+		return nil, refusalf(kafka.ErrInvalidRequest, "intent %d is not known", q.Kind)
 	case len(q.Brokers) == 0 || len(q.Brokers) > intentBrokersMax || slices.Min(q.Brokers) < 0:
-		return nil, refuse(kafka.ErrInvalidRequest, fmt.Sprintf("name 1 to %d brokers by their ids", intentBrokersMax))
+		return nil, refusalf(kafka.ErrInvalidRequest, "name 1 to %d brokers by their ids", intentBrokersMax)
 	}
 	mark := controller.MarkBrokers{Brokers: ids(q.Brokers), Stage: stage}
 	if stage == meta.Staying || a.o.Refusal == nil {
@@ -47,9 +45,9 @@ func (a *API) intentCommand(ctx context.Context, q operation.Intent) (controller
 	}
 	switch why, err := a.o.Refusal(ctx, mark); {
 	case err != nil:
-		return nil, refuse(kafka.ErrRequestTimedOut, "nothing was changed, because no plan could be made: "+err.Error())
+		return nil, refusalf(kafka.ErrRequestTimedOut, "nothing was changed, because no plan could be made: %v", err)
 	case why != "":
-		return nil, refuse(kafka.ErrPolicyViolation, why)
+		return nil, refusalf(kafka.ErrPolicyViolation, "%s", why)
 	}
 	return mark, nil
 }
@@ -57,7 +55,7 @@ func (a *API) intentCommand(ctx context.Context, q operation.Intent) (controller
 func demotionCommand(q operation.Intent) (controller.Command, error) {
 	switch {
 	case len(q.Brokers) != 1:
-		return nil, &controller.Error{Code: kafka.ErrInvalidRequest, Message: "name one broker: only one can be demoted"}
+		return nil, refusalf(kafka.ErrInvalidRequest, "name one broker: only one can be demoted")
 	case q.Kind == wire.IntentDemote:
 		return controller.DemoteBroker{Broker: kafka.BrokerID(q.Brokers[0]), ByHand: true}, nil
 	}
