@@ -35,9 +35,21 @@ func (a *app) listCommand() *cobra.Command {
 			if *onlyErrors {
 				r.Producers = dropadvice.WithEvidence(r.Producers)
 			}
-			return a.printListing(r, func(wide bool) error { return a.printTable(r.Producers, wide) })
+			return a.printListing(r, func(wide bool) error {
+				defer a.Talk("%s", sinceNote(r.Since))
+				return a.printTable(r.Producers, wide)
+			})
 		})
 	})
+}
+
+// sinceNote says from when WRITTEN counts, so that a small number after a restart is not taken for a loss.
+func sinceNote(latestStart time.Time) string {
+	const note = "note: each broker counts WRITTEN from its start"
+	if latestStart.IsZero() {
+		return note
+	}
+	return note + "; the latest start was at " + latestStart.UTC().Format(time.RFC3339)
 }
 
 func (a *app) printTable(all []dropadvice.Producer, wide bool) error {

@@ -1,6 +1,8 @@
 package producers
 
 import (
+	"time"
+
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/dropadvice"
@@ -10,6 +12,8 @@ import (
 // report is the cluster's report on its producers, with a suggested fix for each problem.
 type report struct {
 	Producers []dropadvice.Producer `json:"producers"`
+	// Since is the latest start among the brokers, if all have reported theirs.
+	Since time.Time `json:"since,omitzero"`
 	// Complete is true if every broker has reported all its producer errors.
 	Complete bool                 `json:"complete"`
 	Gaps     []drop.ReportProblem `json:"flaws,omitempty"`
@@ -20,7 +24,7 @@ type report struct {
 
 func reportOf(r drop.Report) report {
 	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.BlindSpots) == 0, Gaps: r.BlindSpots,
-		Limits: dropadvice.Limits(r), MissingTopics: r.MissingTopics}
+		Limits: dropadvice.Limits(r), MissingTopics: r.MissingTopics, Since: r.Since}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is

@@ -14,6 +14,8 @@ type Part struct {
 	Gap            time.Time      `json:"gap,omitzero"`     // If set, evidence from before this time may be missing.
 	Crowded        bool           `json:"crowded,omitzero"` // True if some producers are missing from Activities for lack of room.
 	Omitted        int            `json:"omitted,omitzero"` // The number of entries and pending retries that Limit has removed.
+	// Since is the broker's start, from which Activities count. Brokers of release 0.8 leave it out.
+	Since time.Time `json:"since,omitzero"`
 	// Unsaved is the reason why the broker cannot write its evidence file, or "" if it can.
 	Unsaved      string `json:"unsaved,omitzero"`
 	TelemetryOff bool   `json:"telemetry_off,omitzero"`

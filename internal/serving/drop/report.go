@@ -34,6 +34,9 @@ func LocalOperation[Answer any]() operation.Op[Call, Answer] {
 // Report is the cluster-wide response to a List or Accept call.
 type Report struct {
 	Producers []Producer `json:"producers"` // Sorted by topic, user and client id.
+	// Since is the latest start among the brokers. Each broker counts written records from its own start. Since is zero
+	// if a broker has not reported its start.
+	Since time.Time `json:"since,omitzero"`
 	// BlindSpots lists the reasons why evidence may be missing, or may reappear after being accepted. The report is
 	// complete only if this list is empty.
 	BlindSpots []ReportProblem `json:"flaws,omitempty"`
@@ -138,6 +141,7 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 		}
 	}
 	r.MissingTopics, r.Throttled = mergeMissingTopics(r.MissingTopics, accepted), mergeThrottled(r.Throttled)
+	r.Since = latestStart(parts)
 	throttled := writeThrottling(r.Throttled)
 	for _, w := range slices.SortedFunc(maps.Keys(all), Writer.compare) {
 		all[w].Throttled = throttled[Writer{User: w.User, ClientID: w.ClientID, Others: w.Others}]
@@ -145,6 +149,18 @@ func Merge(parts map[kafka.BrokerID]Part) Report {
 		r.Producers = append(r.Producers, *all[w])
 	}
 	return r
+}
+
+func latestStart(parts map[kafka.BrokerID]Part) (latest time.Time) {
+	for _, p := range parts {
+		if p.Since.IsZero() {
+			return time.Time{}
+		}
+		if p.Since.After(latest) {
+			latest = p.Since
+		}
+	}
+	return latest
 }
 
 func (r *Report) noteProblems(id kafka.BrokerID, p *Part) {

@@ -52,6 +52,7 @@ func (k *Store) Part(call drop.Call) (p drop.Part) {
 		k.with(func(b *drop.Tracker) { p = b.List(*call.List) })
 		p.MissingTopics, p.Throttled = k.MissingTopics(*call.List), k.throttledClients(*call.List)
 		p.AcceptedMissing = k.acceptedMissing(*call.List)
+		p.Since = k.opened.UTC()
 	}
 	if failure := k.file.failure.Load(); failure != nil {
 		p.Unsaved = *failure

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
@@ -46,6 +47,8 @@ type Faults struct {
 type Store struct {
 	o    Options
 	file file
+	// opened is the time from which written records are counted.
+	opened time.Time
 	// `changed` wakes the goroutine that saves the file, and retryCheck wakes the goroutine that queries the
 	// leaders.
 	changed, retryCheck chan struct{}
@@ -62,7 +65,7 @@ type Store struct {
 // Open creates a Store and loads the saved evidence. If the file is unreadable, the broker still starts, and
 // reports say that evidence may be missing.
 func Open(o Options) *Store {
-	k := &Store{o: o, changed: make(chan struct{}, 1), retryCheck: make(chan struct{}, 1)}
+	k := &Store{o: o, opened: o.Env.Clock.Now(), changed: make(chan struct{}, 1), retryCheck: make(chan struct{}, 1)}
 	k.mu.book = k.load()
 	return k
 }
