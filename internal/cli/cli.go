@@ -142,6 +142,7 @@ func (a *app) root(client *connect.App) *cobra.Command {
 		}
 	}
 	addRpkSpellings(root, records.Commands(client))
+	checkTopicArguments(root)
 	command.AddFlagAliases(root)
 	command.AcceptUnits(root)
 	command.PutExamplesFirst(root)
@@ -155,6 +156,19 @@ func addRpkSpellings(root *cobra.Command, commands []*cobra.Command) {
 	for _, c := range commands {
 		c.Hidden = true
 		topic.AddCommand(c)
+	}
+}
+
+// checkTopicArguments adds command.CheckTopicArguments to `produce` and the commands below `topic`. It leaves out `consume`,
+// whose arguments may be regular expressions.
+func checkTopicArguments(root *cobra.Command) {
+	topic, _, _ := root.Find([]string{"topic"}) // Both commands exist.
+	produce, _, _ := root.Find([]string{"produce"})
+	command.CheckTopicArguments(produce)
+	for _, c := range topic.Commands() {
+		if c.Name() != "consume" {
+			command.CheckTopicArguments(c)
+		}
 	}
 }
 

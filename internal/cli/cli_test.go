@@ -309,7 +309,7 @@ func TestTopic_LifeOfOne(t *testing.T) {
 	hf(t, "", b("topic", "alter", "t", "--set", "retention.ms=10", "--dry-run")...).want(t, 0, "t: would-alter (retention.ms: 9 -> 10)")
 	hf(t, "", b("topic", "describe", "t")...).want(t, 0, "retention.ms")
 	hf(t, "", b("topic", "alter", "t", "--delete", "retention.ms")...).want(t, 0)
-	hf(t, "", b("topic", "alter", "t", "--delete", "retention.msec")...).want(t, 0, "retention.msec: there is no such setting")
+	hf(t, "", b("topic", "alter", "t", "--delete", "retention.msec")...).want(t, 1, "retention.msec: there is no such setting")
 	hf(t, "", b("topic", "alter", "t", "--append", "cleanup.policy=compact", "--append", "cleanup.policy=delete")...).want(t, 0, "and compact,delete")
 	hf(t, "", b("topic", "alter", "t", "--delete", "cleanup.policy=compact")...).want(t, 2, "use --subtract")
 	hf(t, "", b("topic", "alter", "t", "--subtract", "cleanup.policy=compact", "--dry-run")...).want(t, 0, "cleanup.policy: compact,delete, without compact")

@@ -62,7 +62,8 @@ func TestGroupAccept_TakesSeveralNamesAndPatterns(t *testing.T) {
 		"console-consumer-1 shop: accepted", "console-consumer-2 shop: accepted", "load-test shop: accepted")
 	at("group accept console-consumer-* --yes").want(t, 0, "no missed records")
 	at("group accept [ --yes").want(t, 2, "not a valid pattern")
-	at("group accept absent audit --yes").want(t, 1, "audit shop: accepted", "absent")
+	at("group accept absent audit --yes").want(t, 1, "absent").without(t, "accepted")
+	at("group accept audit --yes").want(t, 0, "audit shop: accepted")
 	if r := at("group accept * --dry-run").want(t, 0, "billing shop"); strings.Count(r.out, "would-accept") != 1 {
 		t.Errorf("left are: %s", r.out)
 	}

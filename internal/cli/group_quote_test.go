@@ -13,5 +13,5 @@ func TestGroupSeek_QuotesTheGroupInItsAdvice(t *testing.T) {
 	hf(t, "", "topic", "create", "t", "-p", "1", "-b", addr).want(t, 0)
 	hf(t, "x\n", "produce", "t", "-b", addr).want(t, 0)
 	member(t, addr, group, "t", 1)
-	hf(t, "", "group", "seek", group, "--to", "start", "-b", addr).want(t, 1, "holdfast group describe 'g$(id)'")
+	hf(t, "", "group", "seek", group, "--to", "start", "--yes", "-b", addr).want(t, 1, "holdfast group describe 'g$(id)'")
 }

@@ -122,7 +122,8 @@ func TestGroup_LifeOfOne(t *testing.T) {
 		t.Errorf("%+v", g)
 	}
 	// A group with members is moved and deleted by nobody.
-	hf(t, "", b("group", "seek", "g1", "--to", "start")...).want(t, 1, "1 member: member at", "Stop its consumers first")
+	hf(t, "", b("group", "seek", "g1", "--to", "start", "--dry-run")...).want(t, 0, "1 member: member at", "would-seek")
+	hf(t, "", b("group", "seek", "g1", "--to", "start", "--yes")...).want(t, 1, "1 member: member at", "Stop its consumers first")
 	hf(t, "", b("group", "delete", "g1", "--yes")...).want(t, 1, "NON_EMPTY_GROUP", "Stop its consumers first")
 	hf(t, "", b("group", "offset-delete", "g1", "-t", "t", "--yes")...).want(t, 1, "GROUP_SUBSCRIBED_TO_TOPIC")
 	cl.Close()
@@ -207,7 +208,7 @@ func seekAll(t *testing.T, b func(...string) []string) {
 	hf(t, "t,0\n", b("group", "seek", "g1", "--from-file", "-")...).want(t, 2, "line 1")
 	hf(t, "", b("group", "seek", "g1")...).want(t, 2, "the target is missing: use --to, --shift")
 	hf(t, "", b("group", "seek", "nobody", "--to", "start")...).want(t, 1, "there is no group nobody", "group list", "--topic")
-	hf(t, "", b("group", "seek", "g1", "--to", "start", "-p", "9")...).want(t, 1, "group g1 has no offsets to reset")
+	hf(t, "", b("group", "seek", "g1", "--to", "start", "-p", "9")...).want(t, 2, "topic t has no partition 9")
 	hf(t, "", b("group", "seek", "g1", "--to-group", "nobody")...).want(t, 1, "--to-group nobody: that group has no committed offsets")
 	hf(t, "", b("group", "seek", "g1", "--to", "start", "-t", "gone")...).want(t, 1, "topic gone: UNKNOWN_TOPIC")
 	hf(t, "", b("group", "seek", "nobody", "--to", "start", "-t", "t")...).want(t, 0, "would-seek",

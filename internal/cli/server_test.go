@@ -112,7 +112,7 @@ func TestServer_ErrorsSayWhatToDo(t *testing.T) {
 		{syscall.EADDRINUSE, "selects other ports"},
 		{&node.ListenError{Setting: "admin.listen", Err: syscall.EADDRINUSE}, "--admin-listen HOST:PORT selects another port"},
 		{&node.ListenError{Setting: "schema.registry.listen", Err: syscall.EADDRINUSE}, "--set schema.registry.listen=HOST:PORT"},
-		{fmt.Errorf("write /d/meta.properties: %w", vfs.ErrNoSpace), "every file in that directory is needed"},
+		{fmt.Errorf("write /d/meta.properties: %w", vfs.ErrNoSpace), "delete nothing in that directory"},
 		{os.ErrPermission, "choose another directory with --data-dir"},
 		{errors.New("locked by another process"), "locked by another process"},
 	} {

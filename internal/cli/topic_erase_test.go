@@ -42,7 +42,7 @@ func TestTopicErase(t *testing.T) {
 	at("", "consume", "orders", "-o", "start", "-n", "1").want(t, 0, "4")
 
 	at("", "topic", "erase", "order").want(t, 0, "No topic is called order now")
-	at("", "topic", "erase", "order*").want(t, 1, "has a character other than")
+	at("", "topic", "erase", "order*").want(t, 2, "is a pattern")
 	at("", "topic", "erase", "orders", "--cut-off", "soon").want(t, 2, "--cut-off")
 }
 

@@ -19,7 +19,7 @@ func TestTopic_ShowsTheWholePlan(t *testing.T) {
 	at("topic delete orders other --dry-run").want(t, 0, "2 unread by group billing").without(t, "warning: other")
 	at("topic alter other -s cleanup.policy=compact -s delete.retention.ms=5 -s segment.jitter.ms=5 --dry-run").
 		want(t, 0, "tombstones are removed sooner", "segment.jitter.ms has no effect")
-	at("topic alter other gone -s max.message.bytes=5000 -p 2").want(t, 1, "other: altered").without(t, "partitions: 1 -> 2")
+	at("topic alter other gone -s max.message.bytes=5000 -p 2").want(t, 1, "other: would-alter", "nothing was changed")
 
 	// Each change needs only its own permission.
 	for _, line := range []string{"acl create ANONYMOUS --allow delete,alter --topic orders",

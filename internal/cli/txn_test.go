@@ -259,7 +259,7 @@ func TestGroup_OfTheConsumerProtocol(t *testing.T) {
 		t.Errorf("slow holds both partitions and is a member, but has %d rows:\n%s", owned, r.out)
 	}
 	b.run("", "group describe g -O json").want(t, 0, `"target_assignment"`, `"releasing_ms"`)
-	b.run("", "group seek g --to start").want(t, 1, "is Reconciling with 2 members")
+	b.run("", "group seek g --to start --yes").want(t, 1, "is Reconciling with 2 members")
 	b.run("", "group delete g --yes").want(t, 1, "NON_EMPTY_GROUP")
 	b.run("", "group offset-delete g --topic t --yes").want(t, 1, "GROUP_SUBSCRIBED_TO_TOPIC")
 	close(release)

@@ -195,6 +195,25 @@ type configSet struct {
 	yes, dryRun bool
 }
 
+// send makes the changes, unless it is a dry run. Each named broker answers for itself, so several are first asked to
+// validate them.
+func (o configSet) send(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig) error {
+	refusal := func(answers kadm.AlterConfigsResponses, err error) error {
+		for _, r := range answers {
+			if r.Err != nil && err == nil {
+				return adviseDynamic(errors.New(display.Detailed(r.Err, r.ErrMessage)), changes)
+			}
+		}
+		return err
+	}
+	if o.dryRun || len(o.brokers) > 1 {
+		if err := refusal(adm.ValidateAlterBrokerConfigs(ctx, changes, o.brokers...)); err != nil || o.dryRun {
+			return err
+		}
+	}
+	return refusal(adm.AlterBrokerConfigs(ctx, changes, o.brokers...))
+}
+
 func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []kadm.AlterConfig, o configSet) error {
 	brokers, yes := o.brokers, o.yes || o.dryRun
 	if len(brokers) > 0 {
@@ -217,18 +236,8 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 	if err := a.allowWeakerSecurity(ctx, adm, changes, yes); err != nil {
 		return err
 	}
-	alter := adm.AlterBrokerConfigs
-	if o.dryRun {
-		alter = adm.ValidateAlterBrokerConfigs
-	}
-	answers, err := alter(ctx, changes, brokers...)
-	if err != nil {
+	if err := o.send(ctx, adm, changes); err != nil {
 		return err
-	}
-	for _, r := range answers {
-		if r.Err != nil {
-			return adviseDynamic(fmt.Errorf("%s", display.Detailed(r.Err, r.ErrMessage)), changes)
-		}
 	}
 	where := "on " + a.Target
 	if len(brokers) > 0 {

@@ -21,6 +21,7 @@
 //	yaml.go             YAML output, one list item at a time
 //	document.go         parsing of hand-written YAML and JSON files
 //	pattern.go          glob patterns for topic and group names
+//	topic_arguments.go  settings and patterns in the place of a topic's name
 //	rate.go             the throttle of a mirror link or a restore
 //	setting_value.go    durations and sizes in the values of settings
 //	text_input.go       byte order marks, UTF-16 and CR LF in input

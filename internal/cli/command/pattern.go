@@ -15,12 +15,31 @@ import (
 // IsPattern reports whether a name is a glob pattern. Topic names cannot contain the characters *, ? or [.
 func IsPattern(name string) bool { return strings.ContainsAny(name, "*?[") }
 
+// RefusePatterns returns a usage error for the first glob pattern among names that must be literal.
+func RefusePatterns(names ...string) error {
+	if i := slices.IndexFunc(names, IsPattern); i >= 0 {
+		return failure.Usagef("%q is a pattern, but only names are allowed here", names[i])
+	}
+	return nil
+}
+
+// Distinct returns the names in their order, without repetitions.
+func Distinct(names []string) (list []string) {
+	isListed := map[string]bool{}
+	for _, name := range names {
+		if !isListed[name] {
+			list = append(list, name)
+		}
+		isListed[name] = true
+	}
+	return list
+}
+
 // Matching expands the glob patterns in `names` against `all`, and returns the result in order and without
 // duplicates. A pattern without a match is an error, but a plain name is kept even if it is not in `all`, so that
 // the broker reports the error. A pattern also matches itself, since group ids may contain glob characters. `what`
 // is "topic", "group" or "user".
 func Matching(names, all []string, what string) (chosen []string, err error) {
-	isChosen := map[string]bool{}
 	for _, name := range names {
 		found := []string{name}
 		if IsPattern(name) {
@@ -28,13 +47,9 @@ func Matching(names, all []string, what string) (chosen []string, err error) {
 				return nil, err
 			}
 		}
-		for _, x := range found {
-			if !isChosen[x] {
-				chosen, isChosen[x] = append(chosen, x), true
-			}
-		}
+		chosen = append(chosen, found...)
 	}
-	return chosen, nil
+	return Distinct(chosen), nil
 }
 
 // matches returns the names in `all` that match one glob pattern. It fails if there are none.

@@ -6,6 +6,8 @@ import "github.com/spf13/cobra"
 var commandHints = map[string]string{
 	"topic config": "`holdfast topic describe NAME --all-configs` shows the settings, " +
 		"and `holdfast topic alter NAME --set KEY=VALUE` changes them",
+	"holdfast status": "did you mean `holdfast cluster health`?",
+	"cluster status":  "did you mean `holdfast cluster health`?",
 	"mirror failover": "use `holdfast mirror promote LINK`; if the source is lost, add --force, " +
 		"which goes on without the records that were not copied",
 }

@@ -42,7 +42,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 			return err
 		}
 		a.beginNaming(cmd)
-		a.Needs = Needs{cmd, func() string { return a.AdminLogin().User }}
+		a.Needs = Needs{cmd: cmd, user: func() string { return a.AdminLogin().User }, suggestTopic: a.suggestTopic}
 		return a.Needs.Explain(runs(cmd, args))
 	}
 	args := cmd.Args

@@ -24,5 +24,6 @@
 //	naming.go            naming the cluster in suggested commands, and the profile in changes
 //	confirm.go           confirmation before destructive changes
 //	explain.go           client errors, with cause and fix
+//	unknown_topic.go     refusing a topic that does not exist, and suggesting the nearest
 //	permissions.go       the ACL permissions that each command needs, for authorization errors
 package connect

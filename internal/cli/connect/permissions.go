@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,16 +72,34 @@ var deniedErrors = map[string]*kerr.Error{"topic": kerr.TopicAuthorizationFailed
 type Needs struct {
 	cmd  *cobra.Command
 	user func() string // user returns the user's name, or "" if it is unknown.
+	// suggestTopic returns a suggestion for a mistyped topic among the names, or "".
+	suggestTopic func(context.Context, []string) string
+}
+
+// requirements returns the running command's path below the root, and what the command needs.
+func (n Needs) requirements() (path string, _ []requirement) {
+	if n.cmd == nil {
+		return "", nil
+	}
+	path = strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
+	return path, commandRequirements[path]
+}
+
+// nearestTopic suggests a topic in the place of one on the command line, if err is about an unknown topic.
+func (n Needs) nearestTopic(err error) string {
+	_, all := n.requirements()
+	i := slices.IndexFunc(all, func(x requirement) bool { return x.resource == "topic" })
+	if i < 0 || !errors.Is(err, kerr.UnknownTopicOrPartition) || len(all[i].names(n.cmd)) == 0 {
+		return ""
+	}
+	return n.suggestTopic(n.cmd.Context(), all[i].names(n.cmd))
 }
 
 // Advice returns the resource and the ACL permissions that the command needs, if `text` contains a bare
 // authorization error. Otherwise it returns "".
 func (n Needs) Advice(text string) string {
-	if n.cmd == nil {
-		return ""
-	}
-	path := strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
-	for _, x := range commandRequirements[path] {
+	path, all := n.requirements()
+	for _, x := range all {
 		if x.isDeniedIn(text) {
 			return x.advice(path, n.user(), x.names(n.cmd))
 		}
@@ -95,8 +114,8 @@ func (x requirement) isDeniedIn(text string) bool {
 		x.operations == "write" && strings.Contains(text, kerr.ClusterAuthorizationFailed.Error())
 }
 
-// Explain adds advice on the missing ACL permissions to an authorization error, and leaves other errors as they
-// are.
+// Explain adds advice on the missing ACL permissions to an authorization error, and the nearest name to the error of an
+// unknown topic. It leaves other errors as they are.
 func (n Needs) Explain(err error) error {
 	if ran, ok := errors.AsType[*command.RunError](err); ok {
 		return &command.RunError{Err: n.Explain(ran.Err)}
@@ -105,6 +124,9 @@ func (n Needs) Explain(err error) error {
 		return nil
 	}
 	advice := n.Advice(err.Error())
+	if near := n.nearestTopic(err); near != "" {
+		advice, err = near, Explain(nil, err)
+	}
 	if advice == "" {
 		return err
 	}

@@ -417,9 +417,18 @@ const withoutOffsets = "Consumers that come back begin where auto.offset.reset s
 	"With latest, they skip the records that they have not read."
 
 func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool) error {
+	names = command.Distinct(names)
 	p, err := plan.DeleteGroups(ctx, a.Conn, names...)
+	if errors.Is(err, kerr.GroupIDNotFound) { // A group that exists may have * or ? in its name.
+		return display.CmpOr(command.RefusePatterns(names...), err)
+	}
 	if err != nil {
 		return err
+	}
+	for _, d := range p.Groups {
+		if d.LikelyRefusal != nil && len(names) > 1 && !dryRun { // A single group is left to the broker.
+			return failure.WithFix(d.LikelyRefusal, "Nothing was deleted.")
+		}
 	}
 	planned, offsets := a.showGroupDeletion(ctx, p)
 	if offsets > 0 {
@@ -479,6 +488,9 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				if err := command.RefusePatterns(topics...); err != nil {
+					return err
+				}
 				progress, err := plan.ProgressOf(ctx, adm, args[0])
 				if err != nil {
 					return err
@@ -519,10 +531,17 @@ func offsetPlan(ctx context.Context, adm *kadm.Client, group string, topics []st
 			plan = append(plan, groupResult{Group: group, Topic: p.Topic, Partition: &p.Partition, Result: "would-delete", Detail: fmt.Sprintf("committed %d", p.At)})
 		}
 	}
-	if len(plan) == 0 {
-		return nil, fmt.Errorf("group %s has committed nothing for %s", display.Clean(group), strings.Join(topics, ", "))
+	if missing := topicsWithout(plan, topics); len(missing) > 0 || len(plan) == 0 {
+		return nil, fmt.Errorf("group %s has committed nothing for %s", display.Clean(group), display.Clean(strings.Join(missing, ", ")))
 	}
 	return plan, nil
+}
+
+// topicsWithout returns those of the topics that have no result.
+func topicsWithout(results []groupResult, topics []string) []string {
+	return slices.DeleteFunc(slices.Clone(topics), func(topic string) bool {
+		return slices.ContainsFunc(results, func(r groupResult) bool { return r.Topic == topic })
+	})
 }
 
 func (a *app) deleteOffsets(ctx context.Context, adm *kadm.Client, plan []groupResult, yes bool) error {

@@ -143,6 +143,10 @@ func (a *app) configSetCommand() *cobra.Command {
 			"  holdfast group config set workers errors.deadletterqueue.topic.name=dlq.jobs\n" +
 			"  holdfast group config set billing --delete consumer.session.timeout.ms",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			key, _, hasValue := strings.Cut(args[0], "=")
+			if _, isSetting := config.GroupKey(key); isSetting && hasValue {
+				return failure.Usagef("%q is a setting; the name of the group comes first", args[0])
+			}
 			changes, err := changesOf(args[1:], del)
 			if err != nil {
 				return err

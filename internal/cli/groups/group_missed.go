@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
@@ -163,6 +165,8 @@ func (a *app) planAcceptance(ctx context.Context, names, topics []string) (*acce
 	for _, g := range list {
 		g.Missed = slices.DeleteFunc(g.Missed, func(m lag.Missed) bool { return len(topics) > 0 && !slices.Contains(topics, m.Topic) })
 		switch {
+		case errors.Is(g.Err, kerr.GroupIDNotFound):
+			return nil, fmt.Errorf("group %s: %w", display.Clean(g.Group), g.Err)
 		case g.Err != nil:
 			x.fail(g.Group, "", g.Err)
 		case len(g.Missed) > 0:
@@ -176,6 +180,11 @@ func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) e
 	x, err := a.planAcceptance(ctx, names, o.topics)
 	if err != nil {
 		return err
+	}
+	if len(x.groups) > 0 {
+		if err := a.RequireTopics(ctx, topicsWithout(x.planned(), o.topics)); err != nil {
+			return err
+		}
 	}
 	if len(x.groups) == 0 && x.firstErr == nil {
 		a.Talk("group %s has no missed records to accept on %s", display.Clean(strings.Join(names, ", ")), a.Target)

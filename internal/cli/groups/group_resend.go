@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -97,6 +98,15 @@ func (a *app) resend(ctx context.Context, order resend.Request, yes, dryRun bool
 	p, err := resend.Prepare(ctx, a.Conn, order)
 	if err != nil {
 		return err
+	}
+	if p.Jobs > 0 {
+		without := slices.Clone(order.Topics) // A deleted topic may still have jobs, which --to can send elsewhere.
+		for _, t := range p.Topics {
+			without = slices.DeleteFunc(without, func(name string) bool { return name == t.Topic })
+		}
+		if err := a.RequireTopics(ctx, without); err != nil {
+			return err
+		}
 	}
 	planned := func(page *connect.Page, wide bool) { writeResendPlan(page, order, p.Report, wide) }
 	if dryRun || p.Jobs == 0 {

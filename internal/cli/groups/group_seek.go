@@ -34,9 +34,9 @@ type groupSeek struct {
 	wasAgo     bool // wasAgo is true if `to` was given as a duration before now.
 }
 
-const groupSeekLong = `The group must have no members: stop its consumers first. Consumers that use assign() are not
-members, so the command cannot see them. If they keep running, they keep their positions and commit
-them again.
+const groupSeekLong = `With --yes, the group must have no members: stop its consumers first. Consumers that use assign()
+are not members, so the command cannot see them. If they keep running, they keep their positions and
+commit them again.
 
 Choose one of:
   --to start|end         the first record; after the last one
@@ -75,6 +75,9 @@ func (a *app) groupSeekCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
 				return failure.Usagef("the target is missing: use --to, --shift, --from-file or --to-group")
+			}
+			if err := command.RefusePatterns(o.topics...); err != nil {
+				return err
 			}
 			o.fixTime(a.Streams.Clock.Now())
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.seekGroup(ctx, adm, args[0], o) })
@@ -132,8 +135,13 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	if err != nil {
 		return err
 	}
+	if s.Busy != nil && o.yes {
+		return failure.WithFix(a.membersOf(ctx, group, *s.Busy),
+			"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
+			shell.Holdfast("group describe", group))
+	}
 	if s.Busy != nil {
-		return a.refuseMembers(ctx, group, *s.Busy)
+		a.Talk("warning: %v. Its offsets may still advance; stop its consumers before you use --yes", a.membersOf(ctx, group, *s.Busy))
 	}
 	wanted, err := a.seekTargets(ctx, adm, o, s)
 	if err != nil {
@@ -206,8 +214,8 @@ func createdAs(s plan.GroupOffsetState) string {
 	return "as a consumer group (for a share group, add --share)"
 }
 
-// refuseMembers is the error for a group that consumers are in.
-func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedGroup) error {
+// membersOf is the error for a group that consumers are in.
+func (a *app) membersOf(ctx context.Context, group string, g kadm.DescribedGroup) error {
 	clients := map[string]bool{}
 	for _, m := range g.Members {
 		clients[display.Clean(m.ClientID)+" at "+display.Clean(m.ClientHost)] = true
@@ -217,11 +225,8 @@ func (a *app) refuseMembers(ctx context.Context, group string, g kadm.DescribedG
 	if len(who) > shown {
 		who = append(who[:shown], "...")
 	}
-	state := a.stateOf(ctx, g)
-	return failure.WithFix(fmt.Errorf("group %s is %s with %s: %s",
-		group, state, units.Plural(len(g.Members), "member"), strings.Join(who, ", ")),
-		"Stop its consumers first; a consumer that was killed leaves the group after its session timeout. `%s` shows them.",
-		shell.Holdfast("group describe", group))
+	return fmt.Errorf("group %s is %s with %s: %s",
+		display.Clean(group), a.stateOf(ctx, g), units.Plural(len(g.Members), "member"), strings.Join(who, ", "))
 }
 
 // seekTargets are the offsets that were asked for, before they are brought into
@@ -246,6 +251,11 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 		found = plan.Shifted(s.Committed, o.shift)
 	default:
 		return a.seekTo(ctx, adm, o, s)
+	}
+	for _, topic := range o.topics {
+		if len(found[topic]) == 0 {
+			return nil, fmt.Errorf("--topic %s: there is no offset to reset that topic to", display.Clean(topic))
+		}
 	}
 	if len(o.topics) > 0 {
 		maps.DeleteFunc(found, func(topic string, _ map[int32]int64) bool { return !slices.Contains(o.topics, topic) })

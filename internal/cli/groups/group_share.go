@@ -174,8 +174,8 @@ func (a *app) deleteShareOffsets(ctx context.Context, adm *kadm.Client, p shareD
 				Detail: "start offset " + command.Offset(o.At)})
 		}
 	}
-	if len(list) == 0 {
-		return fmt.Errorf("share group %s has no state in %s", display.Clean(p.group), strings.Join(p.topics, ", "))
+	if missing := topicsWithout(list, p.topics); len(missing) > 0 || len(list) == 0 {
+		return fmt.Errorf("share group %s has no state in %s", display.Clean(p.group), display.Clean(strings.Join(missing, ", ")))
 	}
 	if dryRun {
 		return a.groupResults(list, nil)

@@ -51,7 +51,7 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	movable := func() int {
 		return len(slices.DeleteFunc(slices.Clone(moves), func(m cutover.GroupMigration) bool { return m.Error != nil }))
 	}
-	if r.dryRun || movable() == 0 {
+	if r.dryRun || movable() == 0 || movable() < len(moves) {
 		defer r.Talk(nothingChanged)
 		return display.CmpOr(r.Show(moves, write), r.failedMoves(moves))
 	}

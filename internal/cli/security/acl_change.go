@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 )
 
@@ -69,7 +70,11 @@ func (a *App) aclCreateCommand() *cobra.Command {
 				return err
 			}
 			a.warnOfPaddedACLs(rules)
+			if err := accessadmin.CheckACLs(rules); err != nil {
+				return err
+			}
 			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error {
+				a.noteUnknownInACLs(ctx, rules)
 				a.warnOfGroupDeny(ctx, rules)
 				if o.dryRun {
 					return a.printACLs(accessadmin.ACLRows(rules, "would-create"))
@@ -79,6 +84,12 @@ func (a *App) aclCreateCommand() *cobra.Command {
 		})}
 	a.aclRuleFlags(cmd, &o)
 	return cmd
+}
+
+func (a *App) noteUnknownInACLs(ctx context.Context, rules []access.Rule) {
+	for _, note := range accessadmin.UnknownInACLs(ctx, a.Client, rules) {
+		a.Talk("note: %s", note)
+	}
 }
 
 func (a *App) warnOfPaddedACLs(rules []access.Rule) {
@@ -160,6 +171,9 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if err := requireACLsOf(who, rules); err != nil {
+					return err
+				}
 				return a.deleteACLs(ctx, slices.DeleteFunc(rules, func(r access.Rule) bool { return choose != nil && !choose(r) }), o)
 			})
 		})}
@@ -167,6 +181,18 @@ func (a *App) aclDeleteCommand() *cobra.Command {
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	a.aclRuleFlags(cmd, &o)
 	return cmd
+}
+
+// requireACLsOf fails if some of the principals have ACLs and another has none. In `acl delete ann orders`, that one is a
+// topic whose --topic was forgotten, and the command would delete all ACLs of ann.
+func requireACLsOf(who []kafka.Principal, rules []access.Rule) error {
+	for _, p := range who {
+		if len(rules) > 0 && !slices.ContainsFunc(rules, func(r access.Rule) bool { return r.Principal == p }) {
+			return failure.WithFix(fmt.Errorf("%s has no ACLs", display.Clean(string(p))),
+				"Nothing was deleted. Each topic needs its own --topic; `holdfast acl list` shows what exists.")
+		}
+	}
+	return nil
 }
 
 // deleteACLs shows the ACLs, asks for confirmation, and deletes exactly those.

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,7 +35,7 @@ func (a *App) aclGrantCommand() *cobra.Command {
 	}, func(ctx context.Context, rules []access.Rule, o aclFlags) error {
 		a.warnOfPaddedACLs(rules)
 		missing, err := accessadmin.MissingACLs(ctx, a.Client, rules)
-		switch {
+		switch err := cmp.Or(err, accessadmin.CheckACLs(missing)); {
 		case err != nil:
 			return err
 		case len(missing) == 0:
@@ -84,7 +85,10 @@ func (a *App) aclRoleCommand(cmd *cobra.Command, do func(context.Context, []acce
 		if err != nil {
 			return err
 		}
-		return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return do(ctx, rules, o) })
+		return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+			a.noteUnknownInACLs(ctx, rules)
+			return do(ctx, rules, o)
+		})
 	})
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the ACLs, but change nothing")

@@ -209,6 +209,9 @@ func (a *App) deleteUsers(ctx context.Context, adm *kadm.Client, names []string,
 		if err != nil {
 			return err
 		}
+		if len(has) == 0 && command.IsPattern(name) {
+			return command.RefusePatterns(name)
+		}
 		if len(has) == 0 {
 			return failure.WithFix(fmt.Errorf("there is no user %s", display.Clean(name)), "`holdfast user list` shows what exists. Nobody was deleted.")
 		}

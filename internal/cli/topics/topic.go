@@ -48,6 +48,9 @@ type topicResult struct {
 	Cluster string `json:"cluster,omitempty"`
 }
 
+// nothingChanged ends the output of a command that has made none of its changes, because one was refused.
+const nothingChanged = "nothing was changed"
+
 // harmless are results that took nothing away.
 var harmless = []string{"created", "would-create", "would-compact", "unchanged", "nothing-to-do", "failed"}
 
@@ -190,8 +193,13 @@ func (a *App) createTopics(ctx context.Context, names []string, o topicCreate) e
 		return err
 	}
 	a.warner().creation(c)
+	isThere := func(t plan.TopicCreation) bool { return o.ifNotExists && errors.Is(t.Refusal, kerr.TopicAlreadyExists) }
+	isRefused := slices.ContainsFunc(c.Topics, func(t plan.TopicCreation) bool { return t.Refusal != nil && !isThere(t) })
+	if isRefused && len(names) > 1 {
+		defer a.Talk(nothingChanged)
+	}
 	topics, done := c.Topics, "would-create"
-	if !o.dryRun {
+	if !o.dryRun && !isRefused {
 		if topics, err = c.Apply(ctx); err != nil {
 			return err
 		}
@@ -201,7 +209,7 @@ func (a *App) createTopics(ctx context.Context, names []string, o topicCreate) e
 	var firstErr error
 	for _, t := range topics {
 		switch name := t.Topic; {
-		case errors.Is(t.Refusal, kerr.TopicAlreadyExists) && o.ifNotExists:
+		case isThere(t):
 			list = append(list, topicResult{Topic: name, Result: "exists"})
 		case t.Refusal != nil:
 			list = append(list, failed(name, t.Refusal, ""))

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
@@ -114,7 +115,7 @@ func alterAlso(changes []kadm.AlterConfig, c kadm.AlterConfig) []kadm.AlterConfi
 	return changes
 }
 
-// alterTopics changes settings, and then adds partitions unless the settings of a topic were refused.
+// alterTopics changes settings, and then adds partitions. It changes nothing if the plan of one topic is refused.
 func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, changes []kadm.AlterConfig) (err error) {
 	var settings plan.Alteration
 	if len(changes) > 0 {
@@ -128,6 +129,13 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 		if growth, err = plan.GrowTopics(ctx, a.Conn, q); err != nil {
 			return err
 		}
+	}
+	refuseUnknownDeletions(settings.Topics)
+	if plan.FirstError(settings.Topics, plan.FirstError(growth.Topics, nil)) != nil {
+		if len(settings.Topics)+len(growth.Topics) > 1 {
+			defer a.Talk(nothingChanged)
+		}
+		return a.printAltered(names, settings.Topics, growth.Topics, "would-alter")
 	}
 	a.warner().growth(growth)
 	if err := a.allowLosses(settings.Topics, o); err != nil {
@@ -153,6 +161,19 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 		}
 	}
 	return a.printAltered(names, altered, grown, done)
+}
+
+// refuseUnknownDeletions refuses the removal of a setting that does not exist, which brokers accept and ignore.
+func refuseUnknownDeletions(topics []plan.TopicAlteration) {
+	for i, t := range topics {
+		for _, c := range t.Configs {
+			_, isKnown := config.TopicKey(c.Name)
+			_, isListed := t.Before.Values[c.Name]
+			if c.Op == kadm.DeleteConfig && !isKnown && !isListed && len(t.Before.Values) > 0 {
+				topics[i].Refusal = cmp.Or(topics[i].Refusal, fmt.Errorf("--delete %s: there is no such setting", display.Clean(c.Name)))
+			}
+		}
+	}
 }
 
 // printAltered prints a result for each name. `altered` and `grown` are each empty, or in the order of the names.

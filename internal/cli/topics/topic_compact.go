@@ -88,7 +88,7 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 	}
 	for _, name := range names {
 		if err := choosePartitions(details[name], o.partitions); err != nil {
-			return fmt.Errorf("topic %s: %w", name, err)
+			return err
 		}
 		if isPlain(name) {
 			policy := display.Clean(settings[name].Values["cleanup.policy"])
@@ -128,12 +128,10 @@ func (a *App) compactTopics(ctx context.Context, adm *kadm.Client, names []strin
 // them all.
 func choosePartitions(d kadm.TopicDetail, named []int32) error {
 	if d.Err != nil {
-		return d.Err
+		return fmt.Errorf("topic %s: %w", d.Topic, d.Err)
 	}
-	for _, p := range named {
-		if _, ok := d.Partitions[p]; !ok {
-			return failure.Usagef("-p %d: topic %s has %s", p, d.Topic, units.Plural(len(d.Partitions), "partition"))
-		}
+	if err := plan.CheckPartitions(d.Topic, len(d.Partitions), named); err != nil {
+		return err
 	}
 	maps.DeleteFunc(d.Partitions, func(p int32, _ kadm.PartitionDetail) bool { return len(named) > 0 && !slices.Contains(named, p) })
 	return nil

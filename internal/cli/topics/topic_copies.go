@@ -54,15 +54,15 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 		}
 		r := topicResult{Topic: name, Result: "nothing-to-do", Detail: "every partition has " + units.Plural(o.replicas, "replica")}
 		if had := spread.resizeTopic(t, o.replicas, &q); had > 0 {
-			r.Result, r.Detail = "altered", fmt.Sprintf("replicas: %d -> %d; \"topic describe\" shows the progress", had, o.replicas)
-			if o.dryRun {
-				r.Result = "would-alter"
-				if message, err := plan.CheckFewerReplicas(ctx, adm, t, o.replicas, 0); err != nil {
-					r, firstErr = failed(name, err, message), display.CmpOr(firstErr, err)
-				}
+			r.Result, r.Detail = "would-alter", fmt.Sprintf("replicas: %d -> %d; \"topic describe\" shows the progress", had, o.replicas)
+			if message, err := plan.CheckFewerReplicas(ctx, adm, t, o.replicas, 0); err != nil {
+				r, firstErr = failed(name, err, message), display.CmpOr(firstErr, err)
 			}
 		}
 		list = append(list, r)
+	}
+	if firstErr != nil && len(names) > 1 {
+		defer a.Talk(nothingChanged)
 	}
 	if o.dryRun || firstErr != nil || len(q) == 0 {
 		return a.resultsHere(list, firstErr)
@@ -72,6 +72,9 @@ func (a *App) alterReplicas(ctx context.Context, adm *kadm.Client, names []strin
 		return err
 	}
 	for i := range list {
+		if list[i].Result == "would-alter" {
+			list[i].Result = "altered"
+		}
 		for _, p := range resp[list[i].Topic] {
 			if p.Err != nil {
 				list[i], firstErr = failed(list[i].Topic, p.Err, p.ErrMessage), display.CmpOr(firstErr, p.Err)

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
@@ -48,9 +49,15 @@ func topicDeleteCommand(a *App) *cobra.Command {
 }
 
 func (o *topicDelete) run(ctx context.Context, names []string) error {
+	names = command.Distinct(names)
 	d, err := plan.DeleteTopics(ctx, o.Conn, plan.DeletionRequest{Topics: names, Now: o.now})
 	if err := cmp.Or(err, o.RetargetFix(d.Refusal)); err != nil {
 		return err
+	}
+	for _, t := range d.Topics {
+		if t.LikelyRefusal != nil && len(names) > 1 { // A single topic is left to the brokers, since Kafka allows it.
+			return failure.WithFix(t.LikelyRefusal, "Nothing was deleted.")
+		}
 	}
 	o.warner().deletion(d)
 	planned, total := wouldDelete(d.Topics), d.Records()

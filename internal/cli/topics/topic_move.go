@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/units"
 )
 
@@ -127,12 +128,7 @@ func (t topicAssignment) chosen(named []int32) ([]int32, error) {
 	if len(named) == 0 {
 		return slices.Sorted(slices.Values(t.Partitions.Numbers())), nil
 	}
-	for _, index := range named {
-		if _, exists := t.Partitions[index]; !exists {
-			return nil, failure.Usagef("--partitions %d: the topic has %s", index, units.Plural(len(t.Partitions), "partition"))
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(named))), nil
+	return slices.Compact(slices.Sorted(slices.Values(named))), plan.CheckPartitions(t.Topic, len(t.Partitions), named)
 }
 
 func without(ids, others []int32) []int32 {

@@ -128,7 +128,8 @@ type Step struct {
 }
 
 // PlanReset plans a reset to the `wanted` offsets, each clamped between its partition's log start and end offsets.
-// If `only` is not empty, just those partition numbers are included.
+// If `only` is not empty, just those partition numbers are included. Each must exist in every topic, and have a
+// wanted offset in one.
 func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (OffsetReset, error) {
 	m, topics := OffsetReset{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
 	if len(topics) == 0 {
@@ -146,6 +147,13 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 		shareOffsets, m.Unknown = now.Offsets, now.Err
 	}
 	for _, topic := range topics {
+		// The error of a whole topic is listed as that of partition -1.
+		if err := all.Starts[topic][-1].Err; err != nil {
+			return m, position.InPartition(topic, -1, err)
+		}
+		if err := CheckPartitions(topic, len(all.Starts[topic]), only); err != nil {
+			return m, err
+		}
 		for _, number := range slices.Sorted(maps.Keys(wanted[topic])) {
 			if len(only) > 0 && !slices.Contains(only, number) {
 				continue
@@ -169,6 +177,11 @@ func (s GroupOffsetState) PlanReset(ctx context.Context, adm *kadm.Client, wante
 				m.Unknown = cmp.Or(m.Unknown, step.adjustForShare(q, span{start.Offset, end.Offset}))
 			}
 			m.Steps = append(m.Steps, step)
+		}
+	}
+	for _, number := range only {
+		if !slices.ContainsFunc(m.Steps, func(s Step) bool { return s.Partition == number }) {
+			return m, failure.Usagef("there is no offset to reset partition %d to", number)
 		}
 	}
 	return m, nil

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/units"
 )
 
 // ErrRecreated means that a topic's name belongs to another topic than the one in the plan.
@@ -60,6 +61,16 @@ func refuseInternal(t kadm.TopicDetail, participle string) error {
 		return nil
 	}
 	return failure.Usagef("%s cannot be %s in Holdfast: the brokers keep their own state there", display.Clean(t.Topic), participle)
+}
+
+// CheckPartitions refuses the first of the `named` partitions that a topic with `count` partitions lacks.
+func CheckPartitions(topic string, count int, named []int32) error {
+	for _, p := range named {
+		if p < 0 || int(p) >= count {
+			return failure.Usagef("topic %s has no partition %d: it has %s", display.Clean(topic), p, units.Plural(count, "partition"))
+		}
+	}
+	return nil
 }
 
 // FirstError takes what an Apply has returned, and returns its error or else the first error among its results.

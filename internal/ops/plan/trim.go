@@ -19,7 +19,6 @@ import (
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -117,6 +116,9 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 // steps returns the step of each requested partition, in the order of the partitions. The others need no leader, because a
 // trim must be able to free disk space while brokers are down.
 func (q TrimRequest) steps(ctx context.Context, cl *kgo.Client, topic kadm.TopicDetail) (steps []TrimStep, err error) {
+	if err := CheckPartitions(q.Topic, len(topic.Partitions), q.Partitions); err != nil {
+		return nil, err
+	}
 	partitions := slices.DeleteFunc(leaders.PartitionsOf(topic), func(p leaders.Partition) bool {
 		return len(q.Partitions) > 0 && !slices.Contains(q.Partitions, p.Number)
 	})
@@ -143,9 +145,6 @@ func (q TrimRequest) steps(ctx context.Context, cl *kgo.Client, topic kadm.Topic
 			return nil, err
 		}
 		steps = append(steps, step)
-	}
-	if len(steps) == 0 {
-		return nil, failure.Usagef("-p: topic %s has %s", q.Topic, units.Plural(len(topic.Partitions), "partition"))
 	}
 	return steps, nil
 }
