@@ -58,6 +58,7 @@ var commandRequirements = map[string][]requirement{
 	"cluster decommission": {{"cluster", "alter,alter-configs", unnamed}},
 	"acl list":             {{"cluster", "describe", unnamed}},
 	"user list":            {{"cluster", "describe", unnamed}},
+	"user export":          {{"cluster", "describe,describe-configs", unnamed}},
 	"user usage":           {{"cluster", "describe", unnamed}},
 	"user create":          {{"cluster", "alter", unnamed}},
 	"user alter":           {{"cluster", "alter", unnamed}},

@@ -34,8 +34,11 @@ The fields are named after the flags of "acl grant", "acl create" and "quota set
 resources of Strimzi work, too; their passwords come from Secret resources or from --secrets.
 
 The whole file is checked first; if it has a fault or an unknown field, nothing is changed. Nothing
-is removed without --prune, and whoever is not in the file stays as they are. A user who has a
-password keeps it without --set-passwords. Passwords are never shown.`
+is removed without --prune. Whoever is not in the file stays, and is listed with the command that
+deletes them. A user who has a password keeps it without --set-passwords. Passwords are never shown.
+
+Exit status with --check: 0 the declared users and quotas match the files, 10 one differs, or has an
+ACL, quota or mechanism that the files lack. Passwords are neither read nor compared.`
 
 // applyOptions holds the flags of `user apply`.
 type applyOptions struct {
@@ -44,6 +47,7 @@ type applyOptions struct {
 	prune        bool
 	setPasswords bool
 	dryRun, yes  bool
+	check        bool
 }
 
 func (a *App) userApplyCommand() *cobra.Command {
@@ -51,7 +55,7 @@ func (a *App) userApplyCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change users, ACLs and quotas to match a file",
 		Long: userApplyLong, Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast user apply -f users.yaml --dry-run\n  holdfast user apply -f users.yaml --prune\n" +
-			"  holdfast user apply -f kafkausers.yaml -f secrets.yaml",
+			"  holdfast user apply -f users.yaml --check\n  holdfast user apply -f kafkausers.yaml -f secrets.yaml",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			var documents []*command.Node
 			for _, file := range o.files {
@@ -70,6 +74,7 @@ func (a *App) userApplyCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringArrayVarP(&o.files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the changes, but make none")
+	f.BoolVar(&o.check, "check", false, "only compare the cluster with the files; exit with 10 if something declared differs")
 	f.BoolVar(&o.prune, "prune", false, "remove ACLs, quotas and SCRAM mechanisms that are not in the file, but only of users and "+
 		"clients that are in it")
 	f.BoolVar(&o.setPasswords, "set-passwords", false, "also set the passwords of users who have one")
@@ -89,6 +94,9 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 		defaultMechanism: sync.OnceValue(func() kadm.ScramMechanism { return accessadmin.DefaultMechanism(ctx, a.Conn) })}
 	if err == nil {
 		err = p.plan(w.subjects)
+	}
+	if err == nil && o.check {
+		return a.printDrift(w, &p)
 	}
 	if err == nil {
 		err = cluster.check(ctx, p.changes)
@@ -110,11 +118,12 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 		}
 		err = cluster.run(ctx, p.changes)
 	}
-	printErr := a.printApplied(appliedRows(w.subjects, p.changes, has, o.dryRun))
+	printErr := a.printApplied(appliedRows(w.subjects, p.changes, has, o.resultOf))
 	if err != nil {
 		a.Talk("%s", stopText(err, p.changes))
 		return err
 	}
+	a.noteUnlisted(w, &p)
 	for _, note := range notes {
 		a.Talk("%s", note)
 	}
@@ -159,9 +168,9 @@ func (p *planner) notes() (list []string) {
 		list = append(list, fmt.Sprintf("neither the file nor the cluster has a SCRAM password for %s, such as %s; unless they log "+
 			"in with mTLS or OIDC, add password_file or password_env", units.Plural(n, "user"), p.passwordless[0]))
 	}
-	if p.unpruned > 0 {
+	if len(p.unpruned) > 0 {
 		list = append(list, fmt.Sprintf("warning: users or clients in the file have %s that it does "+
-			"not list; --prune --dry-run shows them", units.PluralAs(p.unpruned, "ACL, quota or mechanism", "ACLs, quotas or mechanisms")))
+			"not list; --prune removes them", units.PluralAs(len(p.unpruned), "ACL, quota or mechanism", "ACLs, quotas or mechanisms")))
 	}
 	return list
 }
@@ -185,23 +194,41 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 type appliedRow struct {
 	For    string `json:"for"`
 	Change string `json:"change,omitempty"`
-	Result string `json:"result"` // Result is "created", "altered", "deleted", "would-...", "unchanged", "absent", "failed" or "skipped".
+	// Result is "created", "altered", "deleted", "would-...", "unchanged", "absent", "failed" or "skipped". With --check, it
+	// may also be "missing", "differs", "extra" or "undeclared".
+	Result string `json:"result"`
 	Error  string `json:"error,omitempty"`
+	// Command deletes something that the files lack, and that --prune does not remove.
+	Command string `json:"command,omitempty"`
+}
+
+func (r appliedRow) text() string {
+	if r.Command == "" {
+		return r.Change
+	}
+	return r.Change + "; to delete: " + r.Command
 }
 
 var pastTense = map[string]string{"create": "created", "alter": "altered", "delete": "deleted"}
 
-func appliedRows(subjects []*subject, changes []*change, has currentState, dryRun bool) (rows []appliedRow) {
+func (o applyOptions) resultOf(c *change) string {
+	switch {
+	case o.dryRun:
+		return "would-" + c.verb
+	case c.done:
+		return pastTense[c.verb]
+	case c.refusal != nil:
+		return "failed"
+	}
+	return "skipped"
+}
+
+func appliedRows(subjects []*subject, changes []*change, has currentState, resultOf func(*change) string) (rows []appliedRow) {
 	bySubject := map[*subject][]appliedRow{}
 	for _, c := range changes {
-		row := appliedRow{For: c.of.String(), Change: c.text, Result: "skipped"}
-		switch {
-		case dryRun:
-			row.Result = "would-" + c.verb
-		case c.done:
-			row.Result = pastTense[c.verb]
-		case c.refusal != nil:
-			row.Result, row.Error = "failed", c.refusal.Error()
+		row := appliedRow{For: c.of.String(), Change: c.text, Result: resultOf(c)}
+		if c.refusal != nil {
+			row.Error = c.refusal.Error()
 		}
 		bySubject[c.of] = append(bySubject[c.of], row)
 	}
@@ -221,7 +248,7 @@ func appliedRows(subjects []*subject, changes []*change, has currentState, dryRu
 func (a *App) printApplied(list []appliedRow) error {
 	rows, grid := make([]any, len(list)), make([][]any, len(list))
 	for i, r := range list {
-		rows[i], grid[i] = r, []any{r.For, r.Result, r.Change}
+		rows[i], grid[i] = r, []any{r.For, r.Result, r.text()}
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(bool) error {
 		return a.Grid([]any{"FOR", "RESULT", "CHANGE"}, grid)

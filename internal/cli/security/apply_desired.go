@@ -86,7 +86,11 @@ func readDesired(documents []*command.Node) (*desiredState, error) {
 			return nil, err
 		}
 	}
-	if len(w.subjects) == 0 {
+	hasList := slices.ContainsFunc(documents, func(d *command.Node) bool { // The export of a cluster may have an empty list.
+		users := d.Get("users")
+		return users != nil && users.Shape == command.List
+	})
+	if len(w.subjects) == 0 && !hasList {
 		return nil, failure.Usagef("-f: the file lists no user and no quota")
 	}
 	return w, nil

@@ -71,15 +71,15 @@ type planner struct {
 	defaultMechanism func() kadm.ScramMechanism
 
 	changes   []*change
-	unpruned  int // unpruned counts the removals that were skipped because --prune is not set.
-	unchecked int // unchecked counts the existing passwords that are kept, and may differ from those in the files.
+	unpruned  []*change // unpruned holds the removals that were skipped because --prune is not set.
+	unchecked int       // unchecked counts the existing passwords that are kept, and may differ from those in the files.
 	// passwordless holds the users that have a password neither in the files nor in the cluster.
 	passwordless []*subject
 }
 
 func (p *planner) add(c change) {
 	if c.stage.removes() && !p.o.prune {
-		p.unpruned++
+		p.unpruned = append(p.unpruned, &c)
 		return
 	}
 	p.changes = append(p.changes, &c)
@@ -170,6 +170,12 @@ func (p *planner) planLogin(s *subject) error {
 	missing, extra := lacking(want, has), lacking(has, want)
 	if len(extra) > 0 {
 		p.add(change{of: s, stage: removePassword, verb: "delete", text: passwordText(extra), mechanisms: extra})
+	}
+	if p.o.check { // No password is read, so a check needs no access to them.
+		if len(missing) > 0 {
+			p.add(change{of: s, stage: setPassword, verb: "create", text: passwordText(missing)})
+		}
+		return nil
 	}
 	if !p.o.prune { // Mechanisms that are not pruned get the new password too, so that the old one stops working.
 		want = slices.Concat(want, extra)

@@ -14,10 +14,12 @@
 //	apply_strimzi.go   user apply: Strimzi's KafkaUser resources
 //	apply_password.go  user apply: passwords in files, environment variables and Secrets
 //	apply_plan.go      user apply: the differences, and the order in which they are applied
+//	apply_drift.go     user apply: what the cluster has and the files lack; --check
 //	apply_cluster.go   user apply: the requests to the cluster
 //	quota.go           quota list, set and delete
 //	user.go            user create, list, alter and delete
 //	user_logins.go     user list and delete: connections, the last login and failed logins
+//	user_export.go     user export
 //	user_usage.go      user usage
 //	user_password.go   reading, prompting for and generating passwords
 package security

@@ -21,7 +21,7 @@ import (
 func (a *App) userCommand() *cobra.Command {
 	c := command.Parent("user", "Manage users who log in with a password, and show what all users use", []string{"users"},
 		a.userCreateCommand(), a.userListCommand(), a.userAlterCommand(), a.userDeleteCommand(), a.userApplyCommand(),
-		a.userUsageCommand())
+		a.userExportCommand(), a.userUsageCommand())
 	c.Long = c.Short + ".\n\n" +
 		"On a broker's machine, anyone who can read the broker's secret needs no login for this. That\n" +
 		"is how to create the first user, and how to get back in if nobody can log in."

@@ -33,6 +33,8 @@
 //	topic_erase.go             topic erase
 //	topic_compaction.go        compaction state and estimates, for compact, alter and describe
 //	topic_apply.go             topic apply
+//	topic_drift.go             topic apply: what the cluster has and the files lack; --check and --prune
+//	topic_cap.go               topic apply --cap-replicas
 //	topic_file.go              topic apply: the file formats, including KafkaTopic resources
 //	topic_recover.go           topic recover: partitions without a leader
 //	topic_given_up.go          topic describe: the records that a recovery recorded as lost

@@ -46,6 +46,8 @@ type topicResult struct {
 	KeptUntil kafka.Timestamp `json:"kept_until_ms,omitempty"`
 	// Cluster is where it was done, for what deletes or moves: its profile and address.
 	Cluster string `json:"cluster,omitempty"`
+	// Extra holds the settings that the topic has and the files of `topic apply` lack.
+	Extra map[string]string `json:"extra_configs,omitempty"`
 }
 
 // nothingChanged ends the output of a command that has made none of its changes, because one was refused.

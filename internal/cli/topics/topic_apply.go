@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -38,21 +39,37 @@ The file can be the output of "topic describe" with -O yaml or -O json, or writt
 The list may stand below "topics:". KafkaTopic resources of Strimzi work, too. Users and quotas
 in the file are left to "user apply".
 
-Topics and settings that are not in the file stay as they are. No topic is deleted, and one
-with more partitions than in the file is an error. The broker checks everything first; if it
-refuses anything, nothing is changed. If a higher min.insync.replicas needs new replicas, run
-the command again once they are in sync. A partition that is being reassigned counts with the
-replicas that it will keep, so an unchanged file changes nothing, also while a broker is down.
+No topic is deleted, and one with more partitions than in the file is an error. The broker checks
+everything first; if it refuses anything, nothing is changed. If a higher min.insync.replicas
+needs new replicas, run the command again once they are in sync. A partition that is being
+reassigned counts with the replicas that it will keep, so an unchanged file changes nothing,
+also while a broker is down.
 
 A lower retention deletes records. On a terminal the command asks first; in a script it warns
-and goes on, unless you add --keep-records.`
+and goes on, unless you add --keep-records.
+
+Settings and topics that the files lack are listed. That leaves out mirrors, names that begin
+with _, and the names that Kafka Streams, Connect and MirrorMaker usually give their own topics.
+
+--prune removes those settings, except archive.enable=false, remote.*, local.retention.* and
+the throttled replicas. If a removal would delete records, a script needs --yes, and the
+brokers keep the records for topic.delete.retention.ms.
+
+Exit status with --check: 0 the declared topics match the files, 10 one of them does not.`
+
+// topicApply holds the flags of `topic apply`.
+type topicApply struct {
+	TopicAlter
+	check, prune, capReplicas bool
+}
 
 func (a *App) topicApplyCommand() *cobra.Command {
 	var files []string
-	var o TopicAlter
+	var o topicApply
 	cmd := &cobra.Command{Use: "apply -f FILE", Short: "Create and change topics to match a file", Long: topicApplyLong,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
-		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n  holdfast topic apply -f orders.yaml",
+		Example: "  holdfast topic describe orders -O yaml > orders.yaml\n  holdfast topic apply -f orders.yaml --dry-run\n" +
+			"  holdfast topic apply -f orders.yaml\n  holdfast topic apply -f orders.yaml --check",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
 			wanted, err := topicsOfFiles(a, files)
 			if err != nil {
@@ -66,6 +83,10 @@ func (a *App) topicApplyCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
 	cmd.Flags().BoolVar(&o.keepRecords, "keep-records", false, "fail, and change nothing, if a change would delete existing records")
+	cmd.Flags().BoolVar(&o.check, "check", false, "only compare the cluster with the files; exit with 10 if a declared topic differs")
+	cmd.Flags().BoolVar(&o.prune, "prune", false, "remove the settings of declared topics that the files lack")
+	cmd.Flags().BoolVar(&o.capReplicas, "cap-replicas", false, "limit replicas and min.insync.replicas to the number of registered "+
+		"brokers, and lower neither on an existing topic")
 	_ = cmd.MarkFlagRequired("file")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
@@ -83,6 +104,8 @@ type wantedTopic struct {
 	Configs    wantedSettings   `json:"configs"`
 	// Factor is Replicas by the name that describe has for it.
 	Factor wantedReplicas `json:"replication_factor"`
+
+	removed []string // removed holds the keys of the settings that --prune removes.
 }
 
 // wantedReplicas is a number, with or without quotes.
@@ -241,19 +264,37 @@ type appliedTopic struct {
 	name  string
 	isNew bool
 	steps []applyStep
+	// unread is the error of reading the topic, and obstacle the reason why it cannot become what the file says.
+	unread, obstacle error
+	extra            map[string]string // extra holds the topic's own settings that the file lacks, and that stay.
+	unmet            []string          // unmet describes the values of the file that --cap-replicas does not apply.
 }
 
 // applyTopics lets the broker check all changes, and then makes them.
-func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic, o TopicAlter) error {
-	plan, list, err := a.planTopics(ctx, adm, wanted)
-	if err != nil && len(list) == 0 {
+func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic, o topicApply) error {
+	all, err := adm.ListTopicsWithInternal(ctx)
+	if err != nil {
 		return err
 	}
+	plan, err := a.planTopics(ctx, adm, all, wanted, o)
+	if err != nil {
+		return err
+	}
+	undeclared := a.undeclaredTopics(ctx, all, wanted)
+	if o.check {
+		return a.printDrift(plan, undeclared)
+	}
+	a.noteUndeclared(undeclared)
+	list, err := impossible(plan)
 	if err == nil {
 		list, err = runSteps(ctx, plan, true)
 	}
 	if err == nil {
-		if err := a.allowLosses(a.completeAlterations(ctx, plan), o); err != nil {
+		alterations := a.completeAlterations(ctx, plan)
+		if err := a.allowLosses(alterations, o.TopicAlter); err != nil {
+			return err
+		}
+		if err := a.allowRemovals(alterations, o); err != nil {
 			return err
 		}
 	}
@@ -304,7 +345,7 @@ func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) 
 		}
 		done = append(done, s.text)
 	}
-	r := topicResult{Topic: t.name, Result: "altered", Detail: strings.Join(done, "; ")}
+	r := t.result("altered", done)
 	switch {
 	case len(t.steps) == 0:
 		r.Result = "unchanged"
@@ -318,17 +359,18 @@ func (t appliedTopic) run(ctx context.Context, check bool) (topicResult, error) 
 	return r, nil
 }
 
-// planTopics compares the topics with what is there. The results are those of topics
-// that cannot become what the file says.
-func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedTopic) (
-	list []appliedTopic, bad []topicResult, firstErr error) {
-	all, err := adm.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
+// planTopics compares the files with the cluster's topics `all`.
+func (a *App) planTopics(ctx context.Context, adm *kadm.Client, all kadm.TopicDetails, wanted []wantedTopic, o topicApply) (
+	list []appliedTopic, err error) {
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
+	}
+	registered := 0
+	if o.capReplicas {
+		if registered, err = a.registeredBrokers(ctx); err != nil {
+			return nil, err
+		}
 	}
 	var names []string
 	factors := map[string]int{}
@@ -339,38 +381,68 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, wanted []wantedT
 		}
 	}
 	if all, err = withTargetReplicas(ctx, a, all, factors); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var configs kadm.ResourceConfigs
 	if len(names) > 0 {
 		if configs, err = adm.DescribeTopicConfigs(ctx, names...); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
 	spread, byName := newSpread(brokers, all, goingBrokers(ctx, a)), plan.ByName(configs)
 	for _, w := range wanted {
 		t := appliedTopic{name: w.Topic, isNew: !all.Has(w.Topic)}
-		has := all[w.Topic]
-		resource := byName(w.Topic)
-		err := display.CmpOr(has.Err, resource.Err)
-		switch {
-		case t.isNew:
-			t.steps, err = []applyStep{a.createStep(w)}, nil
-		case err != nil:
-		case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
-			err = fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced", len(has.Partitions), w.Partitions)
-		case !spread.canResize(has, int(w.Replicas)):
-			err = fmt.Errorf("the file says %d replicas, but the cluster has only %s", w.Replicas,
-				units.PluralAs(len(brokers), "broker that runs", "brokers that run"))
-		default:
-			t.steps = a.alterSteps(adm, w, has, resource.Configs, spread)
+		has, resource := all[w.Topic], byName(w.Topic)
+		if o.capReplicas {
+			w, t.unmet = w.capped(registered, has, resource.Configs)
 		}
-		if err != nil {
-			bad, firstErr = append(bad, failed(w.Topic, err, "")), display.CmpOr(firstErr, err)
+		switch err := cmp.Or(has.Err, resource.Err); {
+		case t.isNew:
+			t.steps = []applyStep{a.createStep(w)}
+		case err != nil:
+			t.unread = err
+		default:
+			t.obstacle = obstacleOf(w, has, spread)
+			if !spread.canResize(has, int(w.Replicas)) {
+				w.Replicas = 0 // --check still shows the other differences.
+			}
+			w.removed, t.extra = o.extraSettings(w, resource.Configs)
+			t.steps = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}
 		list = append(list, t)
 	}
-	return list, bad, firstErr
+	return list, nil
+}
+
+// obstacleOf returns the reason why an existing topic cannot become what the file says, or nil.
+func obstacleOf(w wantedTopic, has kadm.TopicDetail, spread *spread) error {
+	switch {
+	case w.Partitions > 0 && int(w.Partitions) < len(has.Partitions):
+		return fmt.Errorf("it has %d partitions, and the file says %d: the number of partitions cannot be reduced",
+			len(has.Partitions), w.Partitions)
+	case !spread.canResize(has, int(w.Replicas)):
+		return fmt.Errorf("the file says %d replicas, but the cluster has only %s", w.Replicas,
+			units.PluralAs(len(spread.live), "broker that runs", "brokers that run"))
+	}
+	return nil
+}
+
+// impossible returns the results of the topics that could not be read, or cannot become what the files say.
+func impossible(topics []appliedTopic) (list []topicResult, firstErr error) {
+	created := map[string]string{} // The broker validates each new topic alone, and so misses names that collide.
+	for _, t := range topics {
+		err := cmp.Or(t.unread, t.obstacle)
+		if t.isNew {
+			if other := created[meta.Folded(t.name)]; other != "" {
+				err = fmt.Errorf("it and the new topic %s differ only in '.' and '_': rename one", display.Clean(other))
+			}
+			created[meta.Folded(t.name)] = t.name
+		}
+		if err != nil {
+			list, firstErr = append(list, failed(t.name, err, "")), cmp.Or(firstErr, err)
+		}
+	}
+	return list, firstErr
 }
 
 func (a *App) createStep(w wantedTopic) applyStep {
@@ -498,11 +570,15 @@ func (a *App) settingsStep(w wantedTopic, configs []kadm.Config, needsCopies boo
 			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
 		}
 	}
+	for _, key := range w.removed {
+		changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
+	}
 	q := plan.AlterationRequest{Topics: []string{w.Topic}, Configs: changes, AddsReplicas: needsCopies}
 	var p plan.Alteration
 	return applyStep{text: changeText(before, changes, 0, 0), settings: &p, do: func(ctx context.Context, check bool) (err error) {
 		if check {
 			p, err = plan.AlterTopicsWithoutGroups(ctx, a.Conn, q)
+			p.Unconfirmed = true // Even with --yes, a setting that the file lacks by mistake must not delete records at once.
 			return plan.FirstError(p.Topics, err)
 		}
 		err = plan.FirstError(p.Apply(ctx))

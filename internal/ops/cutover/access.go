@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -39,18 +40,22 @@ func grantsOf(a mirrorsource.Access) grants {
 		r := access.Rule{Resource: access.Resource(x.Resource), Pattern: access.Pattern(x.Pattern), Name: x.Name,
 			Principal: kafka.Principal(x.Principal), Host: x.Host, Operation: access.Operation(x.Operation),
 			Permission: access.Permission(x.Permission)}
-		if why := whyUnsupported(r); why != "" {
-			g.unsupported, g.denies = append(g.unsupported, fmt.Sprintf("the ACL that %s: %s", r, why)), g.denies ||
-				r.Permission != access.Allow
-			continue
-		}
-		g.rules = append(g.rules, r)
+		g.addRule(r)
 	}
 	slices.SortFunc(g.rules, access.Rule.Compare)
 	for _, q := range a.Quotas {
 		g.addQuota(q)
 	}
 	return g
+}
+
+func (g *grants) addRule(r access.Rule) {
+	if why := whyUnsupported(r); why != "" {
+		g.unsupported = append(g.unsupported, fmt.Sprintf("the ACL that %s: %s", r, why))
+		g.denies = g.denies || r.Permission != access.Allow
+		return
+	}
+	g.rules = append(g.rules, r)
 }
 
 // ruleFields maps each ACL resource type that an access file supports to its field name in the file.
@@ -165,6 +170,7 @@ func (l Link) grantsHere(ctx context.Context) (grants, error) {
 	adm := kadm.NewClient(l.Conn.Client)
 	g := grants{quotas: map[quota.Entity]map[string]float64{}}
 	users, err := adm.DescribeUserSCRAMs(ctx)
+	err = cmp.Or(err, users.Error())
 	if err != nil {
 		return g, fmt.Errorf("list the users here: %w", err)
 	}
@@ -203,7 +209,7 @@ type FileUser struct {
 	Quotas map[string]float64 `json:"quotas,omitzero"`
 }
 
-// Export holds the source's users, ACLs and quotas as an access file, with what the file cannot carry.
+// Export holds a cluster's users, ACLs and quotas as an access file, with what the file cannot carry.
 type Export struct {
 	File AccessFile
 	// Passwords names the users who need a new password in this cluster.
@@ -233,6 +239,30 @@ func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 		}
 	}
 	return x, nil
+}
+
+// ExportOwnAccess exports the users, ACLs and quotas of the cluster that `conn` reaches.
+func ExportOwnAccess(ctx context.Context, conn *ops.Conn) (Export, error) {
+	all, err := Link{Conn: conn}.grantsHere(ctx)
+	if err != nil {
+		return Export{}, err
+	}
+	g := grants{quotas: all.quotas, unsupported: all.unsupported}
+	for _, name := range all.users {
+		if name == strings.TrimSpace(name) {
+			g.users = append(g.users, name)
+		} else {
+			g.unsupported = append(g.unsupported, fmt.Sprintf("the user %q: a file cannot state its name", name))
+		}
+	}
+	for _, r := range all.rules {
+		g.addRule(r)
+	}
+	file := g.file()
+	if file.Users == nil {
+		file.Users = []FileUser{} // `user apply` refuses a file that says nothing.
+	}
+	return Export{File: file, Passwords: g.users, NotExported: g.unsupported, WidensAccess: g.denies}, nil
 }
 
 const accessFix = "Give the link's user DESCRIBE and DESCRIBE_CONFIGS on the cluster at the source"
