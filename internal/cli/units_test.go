@@ -13,7 +13,7 @@ func TestUnits_EveryCommandSendsPlainNumbers(t *testing.T) {
 	at("cluster config set log.retention.ms=30d").want(t, 0, "log.retention.ms=2592000000")
 	at("group config set g consumer.session.timeout.ms=50s").want(t, 0, "consumer.session.timeout.ms=50000")
 	const file = "name: a\nconfigs: {retention.ms: 14d, segment.bytes: 1MiB}"
-	hf(t, file, "topic", "apply", "-f", "-", "-b", addr).want(t, 0, "altered (segment.bytes: 1073741824 -> 1048576)")
+	hf(t, file, "topic", "apply", "-f", "-", "-b", addr).want(t, 0, "altered (segment.bytes: 1073741824 -> 1048576;")
 	hf(t, file, "topic", "apply", "-f", "-", "-b", addr).want(t, 0, "unchanged")
 	hf(t, "name: a\nconfigs: {retention.ms: 1y}", "topic", "apply", "-f", "-", "-b", addr).want(t, 2, "topic a: retention.ms=1y")
 	for _, line := range []string{"topic create b -s", "topic alter a -s", "cluster config set", "group config set g", "bench -s",
