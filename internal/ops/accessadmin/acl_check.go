@@ -53,7 +53,7 @@ func UnknownInACLs(ctx context.Context, cl *kgo.Client, rules []access.Rule) (no
 		topics = slices.DeleteFunc(topics, func(name string) bool { return !errors.Is(found[name].Err, kerr.UnknownTopicOrPartition) })
 	}
 	if len(users) > 0 {
-		notes = append(notes, fmt.Sprintf("unknown user: %s (only users with a password are known)", display.Clean(display.SomeNames(users))))
+		notes = append(notes, "unknown user: "+display.Clean(display.SomeNames(users))+" (only users with a password are known)")
 	}
 	if len(topics) > 0 {
 		notes = append(notes, "unknown topic: "+display.Clean(display.SomeNames(topics)))
