@@ -20,6 +20,7 @@ func TestFieldFilter_ComparesOneField(t *testing.T) {
 		"tags is gift": true, "tags is-not gift": false, "tags is-not old": true, "gone is-not x": false,
 		"day below 2027": true, "day below 2026": false, "day above 2025": true, "day below 5": false, "tags above 2026": false,
 		"price below 1000": true, "note contains ul": false, "paid contains ru": false, "id contains 199": true,
+		"day below 2026-02": true, "day is 2026-01": false, "customer.city above 2026-01-01": false, "day contains 2026-01": true,
 		"a.b.c is 1": true, "customer is 7": false, "customer exists ": true, "id.x exists ": false,
 	} {
 		words := strings.SplitN(condition, " ", 3)
@@ -40,10 +41,41 @@ func TestFieldFilter_RefusesToOrderByWhatIsNoNumber(t *testing.T) {
 	}
 }
 
+func TestFieldFilter_ComparesTimesAsTimes(t *testing.T) {
+	ordered := [][]string{ // The times of one line are equal.
+		{"2027-01-01T00:30:00+01:00", "2026-12-31 23:30"},
+		{"2027-01-01T10:00:00Z", "2027-01-01 10:00", "2027-01-01T05:00:00-05:00", "2027-01-01 10:00:00 UTC", "2027-01-01t10:00:00.000z",
+			"2027-01-01 11:00:00+01", "2027-01-01T15:30:00+0530", "2027-01-01T11:00+01:00[Europe/Paris]", "2027-01-01 11:00:00 +0100 CET"},
+		{"2027-01-01T10:00:00.5Z", "2027-01-01 10:00:00,500"},
+		{"2027-01-01 11:00", "2027-01-01T06:00:00-05:00"},
+	}
+	for i, values := range ordered {
+		for j, texts := range ordered {
+			for c, want := range map[Comparison]bool{Above: i > j, Below: i < j, Is: i == j, IsNot: i != j} {
+				for _, value := range values {
+					for _, text := range texts {
+						f, err := NewFieldFilter("at", c, text)
+						if err != nil || f.matches([]byte(`{"at":"`+value+`"}`)) != want {
+							t.Errorf("%s %s %s: want %t, and the error is %v", value, c, text, want, err)
+						}
+					}
+				}
+			}
+		}
+	}
+	for _, text := range []string{"2027-13-01", "2027-01-01 25:00", "2027-01-01 11:00 CET"} {
+		_, err := NewFieldFilter("at", Above, text)
+		if err == nil || !strings.Contains(err.Error(), "is not a time") {
+			t.Errorf("at above %s: the error is %v, want that it is not a time", text, err)
+		}
+	}
+}
+
 // For a field that exists, "is" and "is not" are opposites. Otherwise neither matches.
 func FuzzFieldFilter(f *testing.F) {
 	f.Add(order, "items.n", "3")
 	f.Add(`[[{"":{"a":1e999999999}}]]`, "0..a", "1e-999999999")
+	f.Add(order, "day", "2026-01-31 01:00+01")
 	f.Add(`{"a":1`, "a", `"`)
 	f.Add(strings.Repeat("[", 20_000), "a", "")
 	f.Fuzz(func(t *testing.T, document, path, text string) {
