@@ -10,6 +10,7 @@
 //
 //   - A GET request changes nothing in the cluster.
 //   - A form acts once. A second submit with the same values gets the first one's response, and runs no handler.
+//   - A form that fails says whether its change was made, or that this is not known.
 //   - Data that was read for one user and IP address is not shown to another. Each such pair has a userState with
 //     its own clients and cache. The exception is the traffic history of package overview, which all users who may
 //     describe the cluster share.
@@ -49,5 +50,6 @@
 //	pager.go         pagination and filtering of long lists
 //	stream.go        server-sent events
 //	mirror.go        finding out which topics are mirrors
+//	outcome.go       whether a change that has failed was made
 //	problem.go       turning errors into messages for users
 package console

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,8 +27,8 @@ type Problem struct {
 	Title  string
 	Text   string
 	Fix    string // Fix tells the user what to do about the error. It may be empty.
-
-	noResponse bool // noResponse is true if the cluster did not respond, so the operation may have taken effect.
+	// Outcome says what became of the change, if the problem has ended a submitted form.
+	Outcome outcome
 }
 
 // httpError is an error raised by the console itself, with the HTTP status to respond with.
@@ -63,7 +65,7 @@ var (
 
 // Explain converts an error into a Problem, with an HTTP status, a message and advice for the user.
 func Explain(err error) Problem {
-	p := Problem{Status: http.StatusBadGateway, Text: web.Sentence(err.Error())}
+	p := Problem{Status: http.StatusBadGateway, Text: web.Sentence(textOf(err))}
 	known, explained := errors.AsType[*failure.Failure](err)
 	if explained {
 		p.Fix = shell.Lines(known.Fix)
@@ -81,25 +83,35 @@ func Explain(err error) Problem {
 		p.Status = http.StatusNotFound
 	case explained && known.Code == failure.Usage:
 		p.Status = http.StatusBadRequest
-	case is(context.DeadlineExceeded), is(kerr.RequestTimedOut):
+	case is(context.DeadlineExceeded), is(os.ErrDeadlineExceeded), is(kerr.RequestTimedOut):
 		p.Status = http.StatusGatewayTimeout
-		p.Text = strings.NewReplacer("Context deadline exceeded", "No answer came in time",
-			"context deadline exceeded", "no answer came in time").Replace(p.Text)
 		fallthrough
 	case ops.IsUnavailable(err):
 		p.Fix = "A broker may be down or frozen: the overview shows which broker."
-		p.noResponse = true
 	}
 	p.Title = titles[p.Status]
 	return p
 }
 
-// explainForMethod is like Explain, for the error that ended an HTTP request. If a POST got no response from the
-// cluster, it adds a warning that the change may have been applied.
-func explainForMethod(method string, err error) Problem {
+// timeoutText matches what contexts and connections say when their deadline has passed.
+var timeoutText = regexp.MustCompile(`context deadline exceeded|(read|write) (pipe|tcp \S+): i/o timeout`)
+
+// textOf returns an error's message without the Kafka client's internal terms.
+func textOf(err error) string {
+	text := err.Error()
+	shards, isSharded := errors.AsType[*kadm.ShardErrors](err)
+	if isSharded && len(shards.Errs) > 0 {
+		text = strings.Replace(text, shards.Error(), fmt.Sprintf("the request %s has failed: %v", shards.Name, shards.Errs[0].Err), 1)
+	}
+	return timeoutText.ReplaceAllString(text, "no answer came in time")
+}
+
+// explainChange is like Explain, for the error that has ended a submitted form. It also says what became of the change.
+func explainChange(err error) Problem {
 	p := Explain(err)
-	if p.noResponse && method == http.MethodPost {
-		p.Fix += " The change may have been made despite this error."
+	p.Outcome = outcomeOf(err)
+	if p.Outcome == maybeMade {
+		p.Fix = strings.TrimSpace(p.Fix + " Check the result before you repeat the change.")
 	}
 	return p
 }
@@ -124,7 +136,13 @@ func (r *Request) finish(err error) {
 		// The error is ignored because the browser may have disconnected.
 		_ = (&Stream{r: r}).send(event{Do: "failed", HTML: html})
 	default:
-		p := explainForMethod(r.Method, err)
+		p := Explain(err)
+		switch {
+		case r.submission != nil && r.submission.mayRepeat:
+			p.Outcome = notMade
+		case r.submission != nil:
+			p = explainChange(err)
+		}
 		if failed := r.Render(Page{Title: p.Title, Template: "failed", Data: p, Status: p.Status}); failed != nil {
 			http.Error(r.w, p.Text, p.Status)
 		}

@@ -171,6 +171,9 @@ func (d Dialog) prepare(r *console.Request) (*Proposal, error) {
 	case err != nil:
 		v.Problem = new(console.Explain(err))
 		v.Problem.Title = "There is no plan for this"
+		if at == confirm {
+			v.Problem.Title = "Nothing was changed: there is no plan for this now"
+		}
 		return nil, d.render(r, "-form", http.StatusUnprocessableEntity, v)
 	}
 	// Add the command as a token, so that the tokens shown for one change cannot confirm a different change.

@@ -44,7 +44,7 @@ type groupView struct {
 	Members     []member
 	MoreMembers int
 	Events      []event
-	Letters     *lag.DeadLetterCounts // Letters is nil unless the group has dead letters, and they have been counted.
+	Letters     *lag.DeadLetterCounts // Letters is nil unless the group has dead letters.
 	Chart       charts.Hour
 }
 
@@ -109,17 +109,21 @@ func showGroup(r *console.Request) error {
 		Actions: actions, Plots: true})
 }
 
-// countInterval is how often the dead letters of a group are counted, which reads the dead letter topic.
-const countInterval = 30 * time.Second
+// Counting a group's dead letters reads the dead letter topic. It is repeated after countInterval, or when the group's total
+// changes. A page waits countWait for the result.
+const countInterval, countWait = 30 * time.Second, time.Second
 
-// countDeadLetters returns nil while the first count is still running, so that the page does not wait for it.
+// countDeadLetters returns counts that were made at the group's current total of dead letters.
 func countDeadLetters(r *console.Request, g lag.Group) *lag.DeadLetterCounts {
-	key := fmt.Sprint("dead-letters/", g.LeastQueue.DeadLetters > 0, "/", g.Group)
-	counts, _ := console.CachedIfReady(r, key, countInterval, func(ctx context.Context) (*lag.DeadLetterCounts, error) {
+	key := fmt.Sprint("dead-letters/", g.LeastQueue.DeadLetters, "/", g.Group)
+	counts, err := console.CachedWithin(r, key, countInterval, countWait, func(ctx context.Context) (*lag.DeadLetterCounts, error) {
 		list := []lag.Group{g}
 		resend.AddCounts(ctx, source(r).Conn, list)
 		return list[0].DeadLetterCounts, nil
 	})
+	if err != nil && g.LeastQueue.DeadLetters > 0 {
+		return new(lag.UnknownDeadLetters("they have not been counted yet"))
+	}
 	return counts
 }
 

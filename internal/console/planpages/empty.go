@@ -34,7 +34,7 @@ func emptyTopic(r *console.Request) (dialog.Dialog, error) {
 func proposeEmptying(r *console.Request, t kadm.TopicDetail) (dialog.Proposal, error) {
 	trim, err := plan.TrimTopic(r.Context(), r.Conn, plan.TrimRequest{Topic: t.Topic})
 	if errors.Is(err, plan.ErrNoTrim) {
-		err = failure.Usagef("%w", err)
+		err = failure.Usagef("topic %w", err)
 	}
 	if err := cmp.Or(err, trim.LikelyRefusal); err != nil {
 		return dialog.Proposal{}, err
@@ -69,6 +69,9 @@ func applyTrim(r *console.Request, trim plan.Trim) error {
 			first = cmp.Or(first, position.InPartition(trim.Topic, done.Partition, done.Err))
 		}
 	}
-	return failure.WithFix(first, "Records may remain in %d of %s. The other partitions were emptied.",
+	if failed == len(results) {
+		return first
+	}
+	return failure.WithFix(console.PartlyMade(first), "Records may remain in %d of %s. The other partitions were emptied.",
 		failed, units.Plural(len(trim.Steps), "partition"))
 }

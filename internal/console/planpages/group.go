@@ -208,7 +208,7 @@ func applyReset(r *console.Request, m plan.OffsetReset) error {
 	if len(failed) == len(m.Steps) {
 		return err
 	}
-	return failure.WithFix(err, "%d of the %s reset. The group's page shows the offset of each.",
+	return failure.WithFix(console.PartlyMade(err), "%d of the %s reset. The group's page shows the offset of each.",
 		len(m.Steps)-len(failed), units.PluralAs(len(m.Steps), "partition was", "partitions were"))
 }
 

@@ -2,6 +2,7 @@ package planpages
 
 import (
 	"embed"
+	"html/template"
 
 	"holdfast/internal/console"
 	"holdfast/internal/console/dialog"
@@ -12,7 +13,8 @@ var templates embed.FS
 
 // Pages returns the page set with the dialogs that change topics and groups.
 func Pages() console.PageSet {
-	return dialog.AddTo(console.PageSet{Templates: templates}, map[string]dialog.Opener{
+	set := console.PageSet{Templates: templates, Funcs: template.FuncMap{"asFields": flagsAsFields.Replace}}
+	return dialog.AddTo(set, map[string]dialog.Opener{
 		"/change/create-topic":   createTopic,
 		"/change/topic-settings": changeSetting,
 		"/change/add-partitions": addPartitions,

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/console"
@@ -20,6 +21,10 @@ import (
 // resendLimits bounds a resend of dead letters from the console, so that it finishes within the request timeout. It
 // uses about 10 MB of broker memory, plus the batch being read and the records being sent.
 var resendLimits = resend.Limits{DeadLetters: 100_000, Unpacked: scan.UnpackedMax, Timeout: 5 * time.Second}
+
+// flagsAsFields rewords the messages of a resend, which name the flags of `holdfast group resend`, for the fields of the form.
+var flagsAsFields = strings.NewReplacer("the topic of --to", `the topic under "Send to topic"`, "--to names", `"Send to topic" names`,
+	"topic with --to", `topic under "Send to topic"`, "with --from", `under "Dead letter topic"`, "add --since", `set "Failed since" to`)
 
 type resendForm struct {
 	resend.Args
@@ -61,6 +66,10 @@ func proposeResend(r *console.Request, group string, words resend.Args) (dialog.
 			"Use `%s`.", line)
 	}
 	if err != nil {
+		explained, hasFix := errors.AsType[*failure.Failure](err)
+		if hasFix {
+			explained.Fix = flagsAsFields.Replace(explained.Fix)
+		}
 		return dialog.Proposal{}, err
 	}
 	shown := resendPlan{Report: p.Report}
@@ -77,6 +86,9 @@ func proposeResend(r *console.Request, group string, words resend.Args) (dialog.
 				units.PluralAs(done.Jobs, "job was", "jobs were"), units.Plural(done.Left, "dead letter"))
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
 				err = errors.New("some dead letters of the plan could not be sent")
+			}
+			if done.Jobs > 0 {
+				err = console.PartlyMade(err)
 			}
 			return failure.WithFix(err, "%s Repeat it to go on, or use `%s`, which has no time limit and names each cause.", *notice, line)
 		}}, nil

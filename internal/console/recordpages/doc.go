@@ -29,6 +29,7 @@
 //	write.go         the form that writes a record
 //	write_schema.go  encoding with a topic's schemas
 //	write_again.go   the dialog that writes a copy
+//	copy_target.go   the partition of a copy, and of the other records with its key
 //	edit.go          the dialog that edits a copy first
 //	edit_field.go    converting between bytes and the fields of that dialog
 package recordpages

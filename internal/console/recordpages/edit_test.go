@@ -49,8 +49,8 @@ func TestEdit_ChangesOnlyWhatWasEdited(t *testing.T) {
 		map[string]string{"key": "k", "value": large, "header-0": "\xff", "header-2": "3"})
 
 	for text, form := range map[string]url.Values{
-		"orders, partition 0":          {"value-as": {asNull}},
-		"the partitioner java chooses": {"key": {"new"}, "key-as": {viewText}},
+		"orders, partition 0": {"value-as": {asNull}},
+		"changes the key":     {"key": {"new"}, "key-as": {viewText}},
 	} {
 		f.want(f.b.Post(orders+"/0/0/edit", form), http.StatusOK, text)
 	}

@@ -75,8 +75,11 @@ func (p *pages) export(r *console.Request) error {
 	x.decoders = p.decoders(r, x.Search.keys)
 	if !r.URL.Query().Has("cursor") {
 		x.Left, _ = scan.Begin(r.Context(), topic, x.Search.start) // Each round reports the partitions that failed here.
-	} else if err := x.resume(r); err != nil {
-		return err
+	} else {
+		if err := x.resume(r, topic); err != nil {
+			return err
+		}
+		x.Left = scan.Resume(r.Context(), topic, x.Search.start, x.Left)
 	}
 	if err := p.beginDownload(r); err != nil {
 		return err
@@ -91,7 +94,7 @@ func (p *pages) export(r *console.Request) error {
 		return r.Download(topic.Topic+".jsonl", x.out.Bytes())
 	}
 	if !x.IsComplete() {
-		x.trailer.Continue = r.PublicPath(x.Search.continuationURL("/download", "cursor", x.Left.String()))
+		x.trailer.Continue = r.PublicPath(x.Search.continuationURL("/download", x.Left))
 	}
 	if err := recordjson.NewEncoder(&x.out).Encode(x.trailer); err != nil {
 		return err

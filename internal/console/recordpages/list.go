@@ -1,6 +1,7 @@
 package recordpages
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -70,7 +71,7 @@ func (g *progress) GoesOn() bool { return !g.IsComplete() && !g.IsFull() && !g.S
 
 // Next returns the URL of the page that continues the search.
 func (g *progress) Next() string {
-	return g.Search.continuationURL("", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
+	return g.Search.continuationURL("", g.Left, "total", fmt.Sprint(g.Total), "unsearched", g.unsearched.String())
 }
 
 // Stream returns the URL of the event stream that adds further results to this page.
@@ -79,12 +80,15 @@ func (g *progress) Stream() string {
 	if g.IsLater {
 		later = "1"
 	}
-	return g.Search.continuationURL("/scan", "cursor", g.Left.String(), "total", fmt.Sprint(g.Total), "shown", fmt.Sprint(g.Shown),
+	return g.Search.continuationURL("/scan", g.Left, "total", fmt.Sprint(g.Total), "shown", fmt.Sprint(g.Shown),
 		"deleted", fmt.Sprint(g.Deleted), "later", later, "unsearched", g.unsearched.String())
 }
 
 // resume restores the search's progress from the request's query parameters.
-func (g *progress) resume(r *console.Request) (err error) {
+func (g *progress) resume(r *console.Request, topic *scan.Topic) (err error) {
+	if err := g.Search.checkTopic(topic); err != nil {
+		return err
+	}
 	if g.Left, err = scan.ParseCursor(r.FormValue("cursor")); err != nil {
 		return failure.Usagef("%v", err)
 	}
@@ -135,7 +139,10 @@ type listPage struct {
 
 func searchOf(r *console.Request, topic *scan.Topic) (search, error) {
 	s, err := parseSearch(topic.Topic, int32(len(topic.Partitions)), r.URL.Query(), r.Conn.Clock.Now())
-	s.writes = writePermissionOf(r)
+	s.writes, s.topicID = writePermissionOf(r), idOf(topic)
+	if r.URL.Query().Has("cursor") {
+		s.topicID = cmp.Or(r.FormValue(topicIDField), s.topicID)
+	}
 	return s, err
 }
 
@@ -156,11 +163,16 @@ func (p *pages) list(r *console.Request) error {
 		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write",
 			If: console.AllowedOnTopic(access.Write)}}
 	}
-	if data.Search, err = searchOf(r, topic); err != nil {
+	isLive := r.FormValue("live") != ""
+	data.Search, err = searchOf(r, topic)
+	if err == nil && !isLive {
+		err = data.Search.checkTopic(topic) // The page with the form lets the user search again.
+	}
+	if err != nil {
 		data.Problem, page.Status = new(console.Explain(err)), http.StatusUnprocessableEntity
 		return r.Render(page)
 	}
-	if r.FormValue("live") != "" {
+	if isLive {
 		if data.Tail, err = beginTail(r, topic, data.Search); err != nil {
 			return err
 		}
@@ -171,7 +183,7 @@ func (p *pages) list(r *console.Request) error {
 	if !g.IsLater {
 		g.Left, beginErrs = scan.Begin(r.Context(), topic, g.Search.start)
 		g.Total = g.Left.Offsets()
-	} else if err := g.resume(r); err != nil {
+	} else if err := g.resume(r, topic); err != nil {
 		return err
 	}
 	if g.Search.IsFiltered() {
@@ -194,6 +206,9 @@ func (p *pages) nextRound(r *console.Request, g *progress) ([]row, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), roundTimeout)
 	defer cancel()
 	topic, err := scan.OpenTopic(ctx, r.Conn.Client, g.Search.topic)
+	if err == nil {
+		err = g.Search.checkTopic(topic)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +226,7 @@ func (p *pages) stream(r *console.Request) error {
 	if g.Search, err = searchOf(r, topic); err != nil {
 		return err
 	}
-	if err := g.resume(r); err != nil {
+	if err := g.resume(r, topic); err != nil {
 		return err
 	}
 	g.decoders = p.decoders(r, g.Search.keys)

@@ -2,6 +2,7 @@ package recordpages
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/url"
@@ -26,9 +27,24 @@ const (
 var fields = []string{"key", "match", "keys", "value", "header", "field", "compare", "with", "partition", "order", "offset", "time",
 	"until", "committed"}
 
+// topicIDField is the query parameter with the id of the topic for which a cursor was made.
+const topicIDField = "topic-id"
+
+// idOf returns a topic's id as text for a URL.
+func idOf(t *scan.Topic) string { return base64.RawURLEncoding.EncodeToString(t.ID[:]) }
+
+// checkTopic fails if the search's cursors were made for another topic of the same name.
+func (s search) checkTopic(t *scan.Topic) error {
+	if s.topicID == idOf(t) {
+		return nil
+	}
+	return failure.Usagef("topic %s was deleted and created again after this search began; search again", t.Topic)
+}
+
 // search is a record search, parsed from the URL query.
 type search struct {
 	topic    string
+	topicID  string // topicID identifies the topic to which the offsets in this search's cursors belong.
 	input    url.Values
 	count    int32 // count is the topic's number of partitions.
 	start    scan.Start
@@ -184,12 +200,13 @@ func (s search) URL(path string, pairs ...string) string {
 	return strings.TrimSuffix(recordsURL(s.topic)+path+"?"+query.Encode(), "?")
 }
 
-// continuationURL is like URL, for a later part of this search. It replaces relative times with what they meant when the
-// search began, so that all parts have the same limits.
-func (s search) continuationURL(path string, pairs ...string) string {
-	for name, at := range map[string]time.Time{"time": s.filter.Since, "until": s.filter.Before} {
+// continuationURL is like URL, for the part of this search at a cursor. It replaces relative times with what they meant when
+// the search began, so that all parts have the same limits.
+func (s search) continuationURL(path string, at scan.Cursor, pairs ...string) string {
+	pairs = append(pairs, "cursor", at.String(), topicIDField, s.topicID)
+	for name, limit := range map[string]time.Time{"time": s.filter.Since, "until": s.filter.Before} {
 		if position.IsRelative(s.Get(name)) {
-			pairs = append(pairs, name, at.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
+			pairs = append(pairs, name, limit.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
 		}
 	}
 	return s.URL(path, pairs...)

@@ -43,11 +43,11 @@ func (t *tailState) pagesDue(now time.Time) int {
 
 // Stream returns the URL of the event stream that delivers new records to the page.
 func (t *tailState) Stream() string {
-	return t.Search.URL("/tail", "cursor", t.Seen.String(), "unsearched", t.unsearched.String())
+	return t.Search.continuationURL("/tail", t.Seen, "unsearched", t.unsearched.String())
 }
 
 // Next returns the URL of the page that resumes the tail at its current position.
-func (t *tailState) Next() string { return t.Search.URL("", "live", "1", "cursor", t.Seen.String()) }
+func (t *tailState) Next() string { return t.Search.continuationURL("", t.Seen, "live", "1") }
 
 // skippedRecords is a placeholder row for offsets that the live tail does not show.
 type skippedRecords struct {
@@ -60,7 +60,19 @@ func (t *tailState) noteSkipped(out *console.Stream, template string, offsets sc
 	if len(offsets) == 0 {
 		return nil
 	}
-	return out.Prepend("rows", template, skippedRecords{offsets, t.Search.URL("", "cursor", offsets.String())})
+	return out.Prepend("rows", template, skippedRecords{offsets, t.Search.continuationURL("", offsets)})
+}
+
+// restart moves the tail to the first offsets of a topic that has taken the name of the tail's topic, and says so in a row.
+func (t *tailState) restart(out *console.Stream, topic *scan.Topic) error {
+	t.Search.topicID, t.unsearched = idOf(topic), unsearched{}
+	for i, s := range t.Seen {
+		t.Seen[i] = scan.Span{Partition: s.Partition}
+	}
+	if err := out.Prepend("rows", "recreated", nil); err != nil {
+		return err
+	}
+	return out.Replace("progress", "tailing", t)
 }
 
 // beginTail starts a live tail at the cursor in the URL, or at the ends of the partitions if the URL has no cursor.
@@ -79,6 +91,7 @@ func beginTail(r *console.Request, topic *scan.Topic, s search) (*tailState, err
 	if len(seen) > 0 {
 		return &tailState{Search: s, Seen: seen, unsearched: parseUnsearched(r.FormValue("unsearched"))}, nil
 	}
+	s.topicID = idOf(topic)
 	poll := scan.Follow(r.Context(), topic, scan.Ends{Partitions: s.start.Partitions, Stable: s.filter.Committed}, nil)
 	return &tailState{Search: s, Seen: poll.Seen, Problems: poll.Errors}, nil
 }
@@ -128,6 +141,11 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 	if err != nil {
 		return err
 	}
+	if t.Search.checkTopic(topic) != nil {
+		if err := t.restart(out, topic); err != nil {
+			return err
+		}
+	}
 	now := r.Conn.Clock.Now()
 	pages := t.pagesDue(now)
 	t.polled = now
@@ -149,6 +167,11 @@ func (p *pages) pollTail(r *console.Request, out *console.Stream, t *tailState) 
 	t.Seen, t.Problems = poll.Seen, slices.Concat(poll.Errors, page.Errors)
 	if err := t.noteSkipped(out, "unwatched", poll.Unwatched); err != nil {
 		return err
+	}
+	if page.Deleted > 0 {
+		if err := out.Prepend("rows", "deleted", page.Deleted); err != nil {
+			return err
+		}
 	}
 	if err := t.noteSkipped(out, "skipped", page.Left); err != nil {
 		return err

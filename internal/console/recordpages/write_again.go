@@ -25,6 +25,7 @@ type copyPlan struct {
 	row    // row is the copy. It has no topic, because it is not stored yet.
 	Source row
 	To     plan.Write
+	Target copyTarget
 	Edits  edits
 }
 
@@ -40,28 +41,28 @@ func (p *pages) writeAgain(r *console.Request) (dialog.Dialog, error) {
 }
 
 func (p *pages) proposeCopy(r *console.Request, e row, f copyForm, changes edits) (dialog.Proposal, error) {
-	partition, badPartition := parsePartition(f.Partition)
-	partitioner, badPartitioner := produce.ParsePartitioner(f.Partitioner)
-	if err := cmp.Or(badPartition, badPartitioner); err != nil {
+	target, err := p.targetOf(r, e, f, changes)
+	if err != nil {
 		return dialog.Proposal{}, err
 	}
 	p.checkSchemas(r, &changes, e.Entry, f.Topic)
 	copied := row{Entry: changes.applyTo(e.Entry)}
-	if _, hasNewKey := changes.replaced[keyID]; partition < 0 && f.Topic == e.Topic && !hasNewKey {
-		partition = e.Partition
-	}
 	w, err := plan.WriteRecord(r.Context(), r.Conn,
-		plan.WriteRequest{Topic: f.Topic, Partition: partition, Partitioner: partitioner, HasKey: !copied.Key.IsNull()})
+		plan.WriteRequest{Topic: f.Topic, Partition: target.partition, HasKey: !copied.Key.IsNull()})
 	if err := cmp.Or(err, w.Refusal); err != nil {
 		return dialog.Proposal{}, err
 	}
 	source := dialog.Basis(e.Topic, e.Partition, e.Offset, e.Time, e.Key.Bytes, e.Value.Bytes, e.IsAborted(), changes.digest())
-	shown, notice := copyPlan{copied, e, w, changes}, new(string)
-	return dialog.Proposal{Plan: shown, LossKinds: append(w.Kinds(), source), Button: "Write the record",
+	shown, notice := copyPlan{copied, e, w, target, changes}, new(string)
+	return dialog.Proposal{Plan: shown, LossKinds: append(w.Kinds(), source), Unchecked: target.unchecked, Button: "Write the record",
 		Destructive: e.IsAborted() || w.IsCompacted, Next: e.URL(), ResultNotice: notice,
 		Apply: func() (err error) {
 			*notice, err = p.writeCopy(r, shown)
-			return err
+			if errors.Is(err, produce.ErrUnknownOutcome) {
+				// The cause is not wrapped, so that its general advice does not replace this advice.
+				return failure.WithFix(errors.New(err.Error()), "Look at the newest records of %s.", f.Topic)
+			}
+			return console.NotMade(err)
 		}}, nil
 }
 
@@ -80,10 +81,6 @@ func (p *pages) writeCopy(r *console.Request, c copyPlan) (string, error) {
 	}
 	record := kafkaRecord(c.Edits.applyTo(e.Entry))
 	err = c.To.Apply(r.Context(), record)
-	if errors.Is(err, produce.ErrUnknownOutcome) {
-		// The cause is not wrapped, so that its general advice does not replace this advice.
-		err = failure.WithFix(errors.New(err.Error()), "Look at the newest records of %s before you write the record again.", c.To.Topic)
-	}
 	return fmt.Sprintf("The copy was acknowledged: topic %s, partition %d, offset %d. This page shows the original.",
 		record.Topic, record.Partition, record.Offset), err
 }

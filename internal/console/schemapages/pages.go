@@ -3,6 +3,7 @@ package schemapages
 import (
 	"embed"
 	"html/template"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -57,6 +58,9 @@ func registryOf(r *console.Request) schemainfo.Registry {
 }
 
 func toConsoleError(err error) error {
+	if schema.CodeOf(err).Status() < http.StatusInternalServerError { // The registry has refused the request.
+		err = console.NotMade(err)
+	}
 	switch {
 	case schemainfo.IsNotFound(err), schema.CodeOf(err) == schema.InvalidSubject:
 		return console.NotFound("%v", err)

@@ -23,6 +23,8 @@ type registrationPlan struct {
 	// Lines is the diff from the latest version, or the whole schema if there is no version to compare with.
 	Lines  excerpt
 	IsDiff bool
+	// HasLogicalTypes is true if the latest version is an Avro schema with logical types, which the check ignores.
+	HasLogicalTypes bool
 }
 
 func registerSchema(r *console.Request) (dialog.Dialog, error) {
@@ -92,7 +94,8 @@ func (f schemaForm) propose(r *console.Request) (dialog.Proposal, error) {
 	if err != nil {
 		return dialog.Proposal{}, err
 	}
-	shown := registrationPlan{Registration: schemainfo.Registration{Subject: f.Subject}, Latest: latest.Number}
+	shown := registrationPlan{Registration: schemainfo.Registration{Subject: f.Subject}, Latest: latest.Number,
+		HasLogicalTypes: body.Type == schema.Avro && strings.Contains(latest.Text, `"logicalType"`)}
 	if err := shown.Run(ctx, at, body, true); err != nil {
 		return dialog.Proposal{}, err
 	}

@@ -52,6 +52,8 @@ type aclPlan struct {
 	MayLockOut bool
 	// Warning is set if the new ACLs also refuse users whom they do not name.
 	Warning string
+	// UnknownNames has notes on the users and topics that the cluster does not know.
+	UnknownNames []string
 }
 
 func aclPlanOf(r *console.Request, rules []access.Rule, deletes bool) aclPlan {
@@ -129,6 +131,9 @@ func createACL(r *console.Request) (dialog.Dialog, error) {
 }
 
 func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (dialog.Proposal, error) {
+	if err := accessadmin.CheckACLs(rules); err != nil {
+		return dialog.Proposal{}, err
+	}
 	missing, err := accessadmin.MissingACLs(r.Context(), r.Conn.Client, rules)
 	if err != nil {
 		return dialog.Proposal{}, err
@@ -137,6 +142,7 @@ func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (d
 	shown.Existing = len(rules) - len(missing)
 	shown.Warning = accessadmin.GroupDenyWarning(r.Context(), r.Conn.Client, missing,
 		func(ctx context.Context) (accessadmin.AccessReport, error) { return readAccessReport(ctx, r) })
+	shown.UnknownNames = accessadmin.UnknownInACLs(r.Context(), r.Conn.Client, missing)
 	return dialog.Proposal{Plan: shown, LossKinds: shown.ACLs.kinds(), IsBlocked: len(missing) == 0, Command: line,
 		Button: "Create the ACLs", Destructive: shown.Denies, Next: "/rules",
 		Notice: units.PluralAs(len(missing), "ACL was", "ACLs were") + " created.",
@@ -146,8 +152,13 @@ func proposeACLs(r *console.Request, rules []access.Rule, line shell.Command) (d
 // allAccepted returns an error unless the broker has accepted the change of every ACL.
 func allAccepted(refusals []error, err error) error {
 	total := len(refusals)
-	if refusals = slices.DeleteFunc(refusals, func(e error) bool { return e == nil }); len(refusals) > 0 {
-		return fmt.Errorf("the broker has refused %d of %s: %w", len(refusals), units.Plural(total, "ACL"), refusals[0])
+	refusals = slices.DeleteFunc(refusals, func(e error) bool { return e == nil })
+	if len(refusals) == 0 {
+		return err
+	}
+	err = fmt.Errorf("the broker has not confirmed %d of %s: %w", len(refusals), units.Plural(total, "ACL"), refusals[0])
+	if len(refusals) < total {
+		return console.PartlyMade(err)
 	}
 	return err
 }

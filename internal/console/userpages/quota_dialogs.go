@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -15,7 +14,8 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/plan"
 	"holdfast/internal/platform/shell"
-	"holdfast/internal/platform/units"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
 )
 
@@ -27,6 +27,7 @@ type quotaPlan struct {
 	From, To      string // From and To are the formatted limits. Each is empty if there is no quota.
 	IsDefault     bool
 	Warning       string // Warning is set if a name is unlikely to match the clients that were meant.
+	UnknownNames  []string
 }
 
 // quotaQuery returns the URL query that selects the entity and the quota of a line of the list.
@@ -72,13 +73,33 @@ func (f quotaForm) withNamesRead(r *console.Request) (quotaForm, error) {
 	return read, nil
 }
 
+// fillLimit puts the current limit into a form that selects a quota, but has no limit yet.
+func (f quotaForm) fillLimit(r *console.Request) error {
+	if f.Has("limit") || !f.Has("quota") {
+		return nil
+	}
+	e, err := f.entity()
+	if err != nil {
+		return err
+	}
+	values, err := accessadmin.QuotasOf(r.Context(), r.Admin, e)
+	for _, v := range values {
+		if v.Key == f.Get("quota") {
+			f.Set("limit", limitText(v.Key, v.Value))
+		}
+	}
+	return err
+}
+
 func setQuota(r *console.Request) (dialog.Dialog, error) {
+	if err := r.NeedOnCluster(kadm.OpAlterConfigs); err != nil {
+		return dialog.Dialog{}, err
+	}
 	f := quotaForm{r.URL.Query()}
 	propose := func() (dialog.Proposal, error) {
-		text := strings.TrimSpace(strings.TrimSuffix(dialog.Field(f.Values, "limit"), "/s"))
-		value, ok := units.ParseRate(text)
-		if !ok {
-			return dialog.Proposal{}, failure.Usagef("limit: expected a number such as 50 or 10MiB, but got %q", f.Get("limit"))
+		value, text, err := parseLimit(f.Get("quota"), f.Get("limit"))
+		if err != nil {
+			return dialog.Proposal{}, err
 		}
 		change := kadm.AlterClientQuotaOp{Key: f.Get("quota"), Value: value}
 		read, err := f.withNamesRead(r)
@@ -87,8 +108,7 @@ func setQuota(r *console.Request) (dialog.Dialog, error) {
 		}
 		return read.propose(r, change, shell.Holdfast("quota set", change.Key+"="+text))
 	}
-	return dialog.Dialog{Title: "Set a quota", Section: "/users", Back: "/quotas", Name: "quota", Form: f, Propose: propose},
-		r.NeedOnCluster(kadm.OpAlterConfigs)
+	return dialog.Dialog{Title: "Set a quota", Section: "/users", Back: "/quotas", Name: "quota", Form: f, Propose: propose}, f.fillLimit(r)
 }
 
 func deleteQuota(r *console.Request) (dialog.Dialog, error) {
@@ -127,6 +147,10 @@ func (f quotaForm) propose(r *console.Request, change kadm.AlterClientQuotaOp, l
 		} else {
 			line = line.With("--"+c.Type, *c.Name)
 		}
+	}
+	if f.Get(quota.TypeUser) != "" && !change.Remove && r.SeesCluster() { // Asking without the permission would be audited.
+		ofUser := []access.Rule{{Principal: kafka.Principal(userPrefix + f.Get(quota.TypeUser))}}
+		shown.UnknownNames = accessadmin.UnknownInACLs(r.Context(), r.Conn.Client, ofUser)
 	}
 	button, done := "Delete the quota", "deleted"
 	if !change.Remove {

@@ -6,6 +6,7 @@
 //
 //	data-every       on body: fetch the page again at this interval in milliseconds, while it is visible
 //	data-live        on an element with an id: replace its content on each refresh
+//	data-verdict     hide this element while the page is stale; a live element with the classes "notice ok" is hidden too
 //	data-filter      on a form: refresh the live elements as the user types
 //	data-stream      the URL of server-sent events that fill elements; data-stop ends the stream, data-keep limits an element's size
 //	data-resume      within a stream: the URL that resumes from this point, which lets the stream pause while its tab is hidden
@@ -14,4 +15,7 @@
 //	data-copy        on a button: copy this text; data-copy-link copies the full URL of this path
 //	data-copy-from   on a button: copy the text that this URL returns
 //	data-must-equal  on an input: the form can be submitted only if the input has this text
+//
+// The Back button restores all fields of a form except those with autocomplete="off". That attribute therefore belongs on the
+// form, and on no single field except one with data-must-equal or data-from-url.
 package web

@@ -60,7 +60,8 @@ func (p Partitioner) Option() kgo.Opt {
 	return kgo.RecordPartitioner(kgo.UniformBytesPartitioner(stickyBytes, true, true, p.hasher()))
 }
 
-func (p Partitioner) partition(key []byte, partitions int) int32 {
+// Partition returns the partition that p chooses for a key.
+func (p Partitioner) Partition(key []byte, partitions int) int32 {
 	return int32(kgo.StickyKeyPartitioner(p.hasher()).ForTopic("").Partition(&kgo.Record{Key: key}, partitions))
 }
 
@@ -74,7 +75,7 @@ func (p Partitioner) Check(ctx context.Context, topic *scan.Topic) (warning stri
 	err := scan.SampleKeys(ctx, topic, slices.Sorted(maps.Keys(topic.Partitions)), func(partition int32, key []byte) {
 		sampled++
 		for _, other := range all {
-			if other.partition(key, len(topic.Partitions)) != partition {
+			if other.Partition(key, len(topic.Partitions)) != partition {
 				misplaced[other]++
 			}
 		}
@@ -96,5 +97,5 @@ func (p Partitioner) Check(ctx context.Context, topic *scan.Topic) (warning stri
 		advice = "The stored keys match the partitioner " + strings.Join(matching, " or ") + "."
 	}
 	return fmt.Sprintf("%d of %d sampled keys of topic %s are not in the partition that the partitioner %s chooses, "+
-		"so a new record may neither replace nor delete its key. %s", misplaced[p], sampled, topic.Topic, p, advice)
+		"so a new record may miss the partition that has its key. %s", misplaced[p], sampled, topic.Topic, p, advice)
 }

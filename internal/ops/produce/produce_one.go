@@ -37,7 +37,7 @@ func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record, p Partitione
 // ProduceTo is like ProduceOne, for a topic whose metadata the caller has fetched.
 func ProduceTo(ctx context.Context, cl *kgo.Client, topic *scan.Topic, r *kgo.Record, p Partitioner) error {
 	if r.Partition < 0 && len(topic.Partitions) > 0 {
-		r.Partition = p.partition(r.Key, len(topic.Partitions))
+		r.Partition = p.Partition(r.Key, len(topic.Partitions))
 	}
 	batch, err := batchOf(r)
 	if err != nil {

@@ -44,6 +44,25 @@ func Begin(ctx context.Context, l Leaders, s Start) (c Cursor, problems []Partit
 	return c, problems
 }
 
+// Resume returns the cursor with the current offsets of the partitions whose leaders did not respond to Begin. `s` is what
+// Begin was given. A partition whose leader still does not respond stays unknown.
+func Resume(ctx context.Context, l Leaders, s Start, c Cursor) Cursor {
+	var known Cursor
+	s.Partitions = nil
+	for _, span := range c {
+		if span.isUnknown() {
+			s.Partitions = append(s.Partitions, span.Partition)
+		} else {
+			known = append(known, span)
+		}
+	}
+	if len(s.Partitions) == 0 {
+		return c
+	}
+	begun, _ := Begin(ctx, l, s) // Each round reports the partitions that are unknown.
+	return slices.SortedFunc(slices.Values(append(known, begun...)), func(a, b Span) int { return cmp.Compare(a.Partition, b.Partition) })
+}
+
 // Tail is the result of one poll for new records.
 type Tail struct {
 	New    Cursor // New holds the offsets appended since the previous poll.

@@ -38,6 +38,10 @@ func TestConsole_BrokersDieWhileThePageIsOpen(t *testing.T) {
 	p.Await("#health", "Not healthy")
 	p.Await(".ov-verdict", "roker 3")
 
+	c.Stop(1)
+	groups := browser.Open(t, c.URL(0)+"/groups")
+	wantText(t, groups, "#groups", "The groups cannot be listed", "!No groups yet")
+
 	c.Stop(0)
 	p.Await("#stale", "This broker does not answer")
 	p.Await("#pulse", "Stale")

@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
@@ -134,6 +137,40 @@ func (p *Page) Go(address string) {
 	p.tb.Helper()
 	p.Trust(address)
 	must(p, "load "+address, chromedp.Navigate(address))
+}
+
+// Back clicks the browser's Back button, and waits until the earlier page has loaded.
+func (p *Page) Back() {
+	p.tb.Helper()
+	here := p.URL()
+	Eval[bool](p, "window.isLeft = true, setTimeout(() => history.back()), true")
+	p.await("the page before "+here, "!window.isLeft")
+}
+
+// Download is like ClickText, for an element that starts a download. It returns the name and the content of the file.
+func (p *Page) Download(selector, text string) (name, content string) {
+	p.tb.Helper()
+	dir := p.tb.TempDir()
+	allow := cdpbrowser.SetDownloadBehaviorParams{Behavior: cdpbrowser.SetDownloadBehaviorBehaviorAllow, DownloadPath: dir,
+		BrowserContextID: chromedp.FromContext(p.ctx).BrowserContextID}
+	must(p, "allow downloads", chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.CallBrowser(ctx, cdpbrowser.SetDownloadBehavior, allow)
+		return err
+	}))
+	p.ClickText(selector, text)
+	p.until("the downloaded file", func() bool {
+		files, err := os.ReadDir(dir)
+		if err != nil || len(files) != 1 {
+			return false
+		}
+		name = files[0].Name()
+		return !strings.HasPrefix(name, ".") && !strings.HasSuffix(name, ".crdownload") // Chromium renames a finished file.
+	})
+	saved, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	return name, string(saved)
 }
 
 // Size sets the size of the window in pixels.

@@ -180,7 +180,8 @@ func (d daily) filterAndDownload() {
 	})
 	d.refuseViewer("orders")
 
-	link := browser.Eval[string](p, `[...document.links].find(a => a.text.includes("Download results")).href`)
+	link := browser.Eval[string](p, `(b => b.formAction + "?" + new URLSearchParams(new FormData(b.form)))
+		(document.querySelector("button[formaction$=download]"))`)
 	var file string
 	d.Await("the download has a decoded record", func() bool {
 		file = browser.Eval[string](p, fmt.Sprintf(`fetch(%q).then(async r => r.headers.get("Content-Disposition") + await r.text())`,
