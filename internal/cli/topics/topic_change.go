@@ -143,7 +143,10 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 	}
 	altered, grown, done := settings.Topics, growth.Topics, "would-alter"
 	if !o.dryRun {
-		settings.Unconfirmed = !o.yes && !a.Streams.InTTY
+		settings.Unconfirmed = !o.yes && !a.Streams.InTTY && !slices.Equal(o.Del, []string{config.ArchiveEnableKey})
+		if settings.Unconfirmed && slices.Contains(o.Del, config.ArchiveEnableKey) { // The brokers would keep it.
+			return failure.Usagef("removing %s together with other settings needs --yes; nothing was changed", config.ArchiveEnableKey)
+		}
 		if settings.Unconfirmed && len(o.Del) > 0 && slices.ContainsFunc(altered, plan.TopicAlteration.IsDestructive) {
 			a.Talk("Without --yes, the brokers may delay that deletion by topic.delete.retention.ms. " +
 				"`holdfast cluster health` then shows how to undo the change.")

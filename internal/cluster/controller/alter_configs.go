@@ -65,7 +65,7 @@ func (d *decision) warnOf(r ResourceChange) string {
 	return ""
 }
 
-// alter decides on one resource. kept is the warning about settings that a replacement did not remove.
+// alter decides on one resource. kept is the warning about settings that the request did not remove.
 func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings, twice bool) (kept string, err *Error) {
 	if twice {
 		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
@@ -93,6 +93,8 @@ func (c AlterConfigs) alter(d *decision, r ResourceChange, groups *groupSettings
 	if r.Resource.Type == meta.ResourceTopic {
 		if c.Replace {
 			kept = d.keepUnnamed(r.Resource, before, after)
+		} else if !r.RemoveNow {
+			kept = keepExclusion(r.Resource.Name, before, after)
 		}
 		removed := c.removedAfter(d, d.image.TopicByName(r.Resource.Name), r, after)
 		return kept, d.alterTopic(r.Resource, before, after, removed)

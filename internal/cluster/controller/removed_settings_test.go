@@ -180,3 +180,24 @@ func TestRemovedSettings_RestoringIsNoDestructiveChange(t *testing.T) {
 		t.Errorf("a value below the removed one added %+v", added)
 	}
 }
+
+func TestRemovedSettings_AToolCannotEndTheExclusionFromBackups(t *testing.T) {
+	w := newWorld(t, 3)
+	cards := w.plainTopic("cards")
+	w.wantChange(kafka.ErrNone, cards, "archive.enable=FALSE", "segment.ms=1000")
+	result := w.mustDo(changesOf(cards, "archive.enable", "segment.ms")).Configs[0]
+	if left := w.image.Config(cards); len(left) != 1 || result.Code != kafka.ErrNone || !strings.Contains(result.Warning, "was kept") {
+		t.Errorf("settings = %v after the result %+v, want only archive.enable, with success and a warning", left, result)
+	}
+	confirmed := changesOf(cards, "archive.enable")
+	confirmed.Resources[0].RemoveNow = true
+	w.mustDo(confirmed)
+	if left := w.image.Config(cards); len(left) != 0 {
+		t.Errorf("settings after a confirmed removal = %v, want none", left)
+	}
+	w.wantChange(kafka.ErrNone, cards, "archive.enable=true")
+	w.mustDo(changesOf(cards, "archive.enable"))
+	if left := w.image.Config(cards); len(left) != 0 {
+		t.Errorf("settings after the removal of archive.enable=true = %v, want none", left)
+	}
+}

@@ -32,6 +32,18 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 	return keptWarning(kept)
 }
 
+// keepExclusion restores a topic's archive.enable=false that a tool has removed, and returns a warning. Records that have
+// entered the backups cannot be taken back. The request succeeds, because a tool would otherwise never call the topic ready.
+func keepExclusion(topic string, before, after map[string]string) string {
+	was, err := config.ParseValue(config.Bool, before[config.ArchiveEnableKey])
+	if _, remains := after[config.ArchiveEnableKey]; remains || err != nil || was.Bool {
+		return ""
+	}
+	after[config.ArchiveEnableKey] = before[config.ArchiveEnableKey]
+	return fmt.Sprintf("%s=false was kept although the request removes it. Declare it in the client's settings, or back the topic up "+
+		"with `%s`", config.ArchiveEnableKey, shell.Holdfast("topic alter", topic).With("--set", config.ArchiveEnableKey+"=true"))
+}
+
 // protects reports whether removing the setting `key` from a topic or a group would put records at risk.
 func (d *decision) protects(r meta.Resource, key string) bool {
 	switch {

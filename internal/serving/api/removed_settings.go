@@ -6,6 +6,7 @@ package api
 //   - If AlterConfigs or IncrementalAlterConfigs removes a setting so that records expire sooner, those records stay
 //     for topic.delete.retention.ms, unless the resource has the tagged field RemoveNow.
 //   - Meanwhile DescribeConfigs describes the setting as removed, and adds the read-only entry holdfast.removed.KEY.
+//   - Without RemoveNow, archive.enable=false is not removed at all, although the request succeeds.
 
 import (
 	"holdfast/internal/cluster/meta"
