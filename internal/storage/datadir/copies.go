@@ -23,8 +23,13 @@ type Copy struct {
 	InJournal bool
 }
 
-// copyName matches the names of logs, also of those that are set aside. A topic's id follows in the names below KeptName.
-var copyName = regexp.MustCompile(`^(.+)-\d+(?:\.(?:tail\.)?([\w-]{22})\.[\w.-]+|\.[\w+-]+-(?:delete|stray|damaged))?$`)
+var (
+	// logName matches the names of logs, also of those that are set aside.
+	logName = regexp.MustCompile(`^(.+)-\d+(?:\.[\w+-]+-(?:delete|stray|damaged))?$`)
+	// These match the names below KeptName: a log's records, with its topic and id, and the metadata that a recovery has saved.
+	keptRecordsName  = regexp.MustCompile(`^(.+)-\d+\.([\w-]{22})\.-?\d+\.\d+$`)
+	keptMetadataName = regexp.MustCompile(`^metadata\.(?:0|\d+-[0-9a-f]{12})(?:\.tmp)?$`)
+)
 
 // Copies lists the logs, everything that was set aside, and the journal entries of logs that are not open.
 func (d *Dir) Copies() (list []Copy, _ error) {
@@ -50,14 +55,36 @@ func (d *Dir) Copies() (list []Copy, _ error) {
 		}
 		for _, e := range entries {
 			name := path.Join(dir, e.Name)
-			if c, isOpen := known[name]; isOpen {
+			c, isOpen := known[name]
+			switch parts := logName.FindStringSubmatch(e.Name); {
+			case isOpen:
 				list = append(list, c)
-			} else if parts := copyName.FindStringSubmatch(e.Name); parts != nil && e.IsDir {
-				list = append(list, d.describeCopy(name, parts[1], parts[2]))
+			case dir == d.o.Dir && parts != nil && e.IsDir:
+				list = append(list, d.describeCopy(name, parts[1], ""))
+			case dir != d.o.Dir && !keptMetadataName.MatchString(e.Name):
+				list = append(list, d.describeKept(name))
 			}
 		}
 	}
 	return list, nil
+}
+
+// describeKept identifies an entry of KeptName. One with an unknown name may have the records of any topic.
+func (d *Dir) describeKept(name string) Copy {
+	tail, isTail := parseTail(strings.TrimSuffix(strings.TrimSuffix(path.Base(name), unreported), draftSuffix))
+	if isTail {
+		c := Copy{Path: name, ID: tail.ID.TopicID}
+		if len(tail.label) < labelMax {
+			c.Topic = strings.TrimSuffix(tail.label, fmt.Sprint("-", tail.ID.Partition))
+		}
+		return c
+	}
+	if parts := keptRecordsName.FindStringSubmatch(path.Base(name)); parts != nil {
+		return d.describeCopy(name, parts[1], parts[2])
+	}
+	c := d.describeCopy(name, "", "")
+	c.IsTrash = false // The broker deletes nothing there.
+	return c
 }
 
 // describeCopy identifies a directory by its identity file, or else by the topic and the id in its name.

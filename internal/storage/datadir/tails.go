@@ -22,6 +22,8 @@ const (
 	afterCrash   = "crash"
 	afterRestore = "restore"
 	unreported   = ".unreported"
+	draftSuffix  = ".tmp"
+	labelMax     = 128 // A file name may have at most 255 bytes.
 )
 
 // Tail is a range of offsets [From, To) that a follower had and its leader lacks. The records may have been
@@ -106,12 +108,12 @@ func (x *Tails) SetAside(l *log.Log, from kafka.Offset, restored bool) error {
 	key := l.Key()
 	t := Tail{ID: kafka.TopicIDPartition{TopicID: key.TopicID, Partition: key.Partition}, From: from, Restored: restored}
 	t.Epoch, t.To = l.Tail()
-	t.label = fmt.Sprintf("%.128s", path.Base(l.Dir())) // a file name may have at most 255 bytes
+	t.label = fmt.Sprintf("%.*s", labelMax, path.Base(l.Dir()))
 	// The copy may use the reserved disk space. A full disk is freed only by following the leader, which requires
 	// this truncation first.
 	s := source{l: l, end: t.To, skip: func(_, _ kafka.Offset) {}, spendsReserve: true}
 	// Write under a temporary name, so that a crash cannot leave a partial copy that is reported as complete.
-	draft, dir := x.dirOf(t)+".tmp", x.dirOf(t)+unreported
+	draft, dir := x.dirOf(t)+draftSuffix, x.dirOf(t)+unreported
 	_, err := x.d.keepIn(draft, s, from)
 	if err == nil {
 		err = x.replace(draft, dir)
