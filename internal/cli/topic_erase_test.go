@@ -24,7 +24,7 @@ func TestTopicErase(t *testing.T) {
 
 	at("ann\n", "produce", "people", "-f", `%k\n`, "-Z").want(t, 0)
 	for _, cutOff := range []string{erasure.FormatCutOff(first.CutOff), strconv.FormatInt(int64(first.CutOff), 10)} {
-		at("", "topic", "erase", "people", "--check", "--cut-off", cutOff).want(t, 0, "Nothing is left", "cannot see: other clusters")
+		at("", "topic", "erase", "people", "--check", "--cut-off", cutOff).want(t, 0, "No copy is left", "cannot see: other clusters")
 	}
 	at("", "topic", "erase", "people", "--check", "--cut-off", "2200-01-01").want(t, 10, "compaction has not reached")
 	at("", "topic", "erase", "people").want(t, 10, "last-tombstone", `"ann"`, "Write a record with another key to partition 0")

@@ -59,6 +59,7 @@
 //	tiering_accidents_test.go  a store that stalls or loses new chunks, a forced recovery, an attach and a claim
 //	erasure_test.go       feature: `topic erase`, and what its answers have to mean
 //	erasure_topics_test.go     the topics of that feature, whose records are deleted in every way
+//	erasure_keys_test.go       feature: `topic erase --key`, while the policy changes and partitions are added
 //	erasure_search_test.go     searches the disks and the store for the texts of records
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        the source cluster of mirrors, and its faults

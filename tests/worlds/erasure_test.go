@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/eraser"
 	"holdfast/internal/ops/health"
 	opsplan "holdfast/internal/ops/plan"
 	"holdfast/internal/platform/vfs"
@@ -142,22 +143,17 @@ func (e *leftError) Error() string {
 
 // ask makes the calls of `topic erase`.
 func (c *erasureCase) ask(ctx context.Context, conn *ops.Conn, onlyCheck bool) (erasure.Report, error) {
+	call := erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Finish}
 	if onlyCheck {
-		r, err := ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Check})
-		c.cutOff = cmp.Or(c.cutOff, r.CutOff)
-		return r, err
+		call.Step = erasure.Check
 	}
-	begun, err := ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Begin})
-	if err != nil {
-		return begun, err
-	}
-	c.cutOff = begun.CutOff
-	if begun.IsCompacted {
+	r, err := eraser.Run(ctx, conn, eraser.Request{Call: call, Compact: func(ctx context.Context) {
 		if err := compactNow(ctx, conn, c.name); err != nil { // The command only warns.
 			c.topic.w.note("operator: %s was not compacted: %v", c.name, err)
 		}
-	}
-	return ops.CallErasure(ctx, conn, erasure.Call{Topic: c.name, CutOff: c.cutOff, Step: erasure.Finish})
+	}})
+	c.cutOff = cmp.Or(c.cutOff, r.CutOff)
+	return r.Report, err
 }
 
 // compactNow asks the in-sync replicas to compact, and waits for them.

@@ -47,6 +47,7 @@ func features() []feature {
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
 		{name: "erasure", begin: beginErasure},
+		{name: "erasure-by-key", begin: beginErasureByKey},
 		{name: "kerberos", prepare: kerberosSettings, begin: beginKerberos},
 		{name: "schemas", begin: beginSchemas},
 		{name: "tiering", needs: "backups", prepare: tieringSettings, begin: beginTiering},

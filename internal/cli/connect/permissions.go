@@ -45,6 +45,7 @@ var commandRequirements = map[string][]requirement{
 	"topic apply":          {{"topic", "create,alter,alter-configs", unnamed}},
 	"topic compact":        {{"topic", "delete,describe-configs", byArguments}},
 	"topic delete":         {{"topic", "delete,describe-configs", byArguments}},
+	"topic erase":          {{"topic", "delete,describe-configs,read,write", byArguments}},
 	"topic trim":           {{"topic", "delete,describe-configs", byArguments}, {"cluster", "alter", unnamed}},
 	"topic move":           {{"cluster", "alter", unnamed}, {"topic", "describe", byArguments}},
 	"topic elect":          {{"cluster", "alter", unnamed}, {"topic", "describe", byArguments}},

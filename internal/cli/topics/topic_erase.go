@@ -16,84 +16,141 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/eraser"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/leaders"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )
 
-const topicEraseLong = `First delete the records: with tombstones, "topic trim" or "topic purge". This command then
-compacts the topic, removes trimmed segments, wipes the journals, and asks for a new backup upload.
-It obeys every pause, and never deletes a restore point or a file that was set aside.
+const topicEraseLong = `With --key, the command reads the whole topic, shows the records with exactly that key, and asks.
+It then writes a tombstone to each partition that has the key, and prints the command with which to
+continue. A run with --cut-off writes no tombstone, so a value that was written again stays. In a
+topic that is not compacted, it only names the trims that would delete the key.
 
+Without --key, first delete the records: with tombstones, "topic trim" or "topic purge". No key or
+value is searched then.
+
+Either way, it compacts the topic, removes trimmed segments, wipes the journals, and asks for a new
+backup upload. It obeys every pause, and never deletes a restore point or a file that was set aside.
 It lists each place that can still hold records that were deleted before the cut-off, with the time
-or the command that ends it. It searches no values. You need permission to delete the records.
+or the command that ends it. You need permission to delete the records, and with --key also to read
+and write them, and to read the topic's settings.
 
-The exit status is 0 if every broker has answered and no place is left, 10 if one is left, and 11 if
-something could not be checked.`
+The exit status is 0 if nothing is left, 10 if something is left, and 11 if something could not be
+checked or a similar key exists. It is 1 if a run without --cut-off finds a key nowhere.`
 
 type topicErase struct {
-	cutOff string
-	check  bool
+	*App
+	cutOff, keyFile     string
+	keys                []string
+	check, decodes, yes bool
 }
 
 func (a *App) topicEraseCommand() *cobra.Command {
-	var o topicErase
-	cmd := &cobra.Command{Use: "erase NAME", Short: "Remove the copies of deleted records, and list those that are left",
+	o := &topicErase{App: a}
+	cmd := &cobra.Command{Use: "erase NAME", Short: "Erase keys or the copies of deleted records, and list what is left",
 		Args: command.ArgRange(1, 1), ValidArgsFunction: a.CompleteTopics, Long: topicEraseLong,
-		Example: "  holdfast topic erase customers\n  holdfast topic erase customers --check --cut-off 2027-01-08T10:30:00.000Z",
-		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			call := erasure.Call{Topic: args[0], Step: erasure.Finish}
-			if cmd.Flags().Changed("cut-off") {
-				now := a.Streams.Clock.Now()
-				at, err := position.ParseTime(o.cutOff, now)
-				if err != nil {
-					return failure.Usagef("--cut-off: %v", err)
-				}
-				call.CutOff = kafka.Timestamp(max(at.UnixMilli(), 1))
-			}
-			if o.check {
-				call.Step = erasure.Check
-			}
-			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.eraseTopic(ctx, adm, call) })
-		})}
-	cmd.Flags().StringVar(&o.cutOff, "cut-off", "", "cover what was deleted before this time, which the first run prints (default: now)")
-	cmd.Flags().BoolVar(&o.check, "check", false, "list the places, but change nothing")
+		Example: "  holdfast topic erase customers --key customer-1234\n  holdfast topic erase customers --key '{\"id\":1234}' --decode\n" +
+			"  holdfast topic erase customers --check --cut-off 2027-01-08T10:30:00.000Z",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) })}
+	f := cmd.Flags()
+	f.StringArrayVar(&o.keys, "key", nil, "erase the records with exactly this key; may be repeated")
+	f.StringVar(&o.keyFile, "keys-file", "", "a text file with one key on each line, or - for stdin")
+	f.BoolVar(&o.decodes, "decode", false, "compare keys that have a schema id as JSON, as consume --decode prints them")
+	f.StringVar(&o.cutOff, "cut-off", "", "cover what was deleted before this time, which the first run prints (default: now)")
+	f.BoolVar(&o.check, "check", false, "list what is left, but change nothing")
+	f.BoolVar(&o.check, "dry-run", false, "the same as --check")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
 }
 
-func (a *App) eraseTopic(ctx context.Context, adm *kadm.Client, call erasure.Call) error {
-	a.NoAnswerTimer.Stop() // Each call has its own limit.
-	if call.Step == erasure.Finish {
-		begun, err := ops.CallErasure(ctx, a.Conn, erasure.Call{Topic: call.Topic, CutOff: call.CutOff, Step: erasure.Begin})
+func (o *topicErase) run(cmd *cobra.Command, topic string) (err error) {
+	q := eraser.Request{Call: erasure.Call{Topic: topic, Step: erasure.Finish}}
+	if cmd.Flags().Changed("cut-off") {
+		at, err := position.ParseTime(o.cutOff, o.Streams.Clock.Now())
+		if err != nil {
+			return failure.Usagef("--cut-off: %v", err)
+		}
+		q.CutOff = kafka.Timestamp(max(at.UnixMilli(), 1))
+	}
+	if o.check {
+		q.Step = erasure.Check
+	}
+	if slices.ContainsFunc([]string{"key", "keys-file", "decode"}, cmd.Flags().Changed) {
+		q.Keys, err = o.allKeys()
 		if err != nil {
 			return err
 		}
-		call.CutOff = begun.CutOff
-		if begun.IsCompacted {
-			a.compactForErasure(ctx, adm, call.Topic)
-		}
 	}
-	r, err := ops.CallErasure(ctx, a.Conn, call)
+	return o.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.erase(ctx, adm, q) })
+}
+
+func (o *topicErase) erase(ctx context.Context, adm *kadm.Client, q eraser.Request) error {
+	o.NoAnswerTimer.Stop() // Each call has its own limit.
+	if o.decodes {
+		registry, err := o.RegistryClient()
+		if err != nil {
+			return err
+		}
+		decoder := decode.New(decode.Options{Clock: o.Streams.Clock, Registry: registry})
+		q.Decoder = decoder.OrCluster(schemainfo.ForDecoding(o.Client), "").Stream(decode.Limits{})
+	}
+	q.Confirm = func(found eraser.Found) error { return o.confirm(q.Topic, found) }
+	q.Compact = func(ctx context.Context) { o.compactForErasure(ctx, adm, q.Topic) }
+	r, err := eraser.Run(ctx, o.Conn, q)
 	if err != nil {
 		return err
 	}
-	a.addLastKeys(ctx, adm, &r)
-	err = a.Show(r, func(p *connect.Page, _ bool) { writeErasure(p, r) })
+	o.addLastKeys(ctx, adm, &r.Report)
+	err = o.Show(r, func(p *connect.Page, _ bool) { o.writeResult(p, q, r) })
 	switch {
 	case err != nil && !command.IsBrokenPipe(err):
 		return err
+	case len(r.Missing) > 0:
+		return command.Exit(command.ExitFailed)
 	case len(r.Unknown) > 0:
 		return command.Exit(command.ExitUnknown)
-	case len(r.Places) > 0:
+	case !r.IsErased():
 		return command.Exit(command.ExitBad)
 	}
 	return nil
+}
+
+// allKeys returns the keys of --key and of the file, each once.
+func (o *topicErase) allKeys() ([]string, error) {
+	if slices.Contains(o.keys, "") {
+		return nil, failure.Usagef("--key is empty")
+	}
+	keys := slices.Clone(o.keys)
+	if o.keyFile != "" {
+		text, err := o.Streams.ReadText(o.keyFile, 16<<20)
+		if err != nil {
+			return nil, fmt.Errorf("--keys-file: %w", err)
+		}
+		keys = append(keys, slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" })...)
+	}
+	if len(keys) == 0 {
+		return nil, failure.Usagef("no key is given: use --key KEY, or --keys-file with one key on each line")
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys), nil
+}
+
+// confirm shows the records that get tombstones, and asks.
+func (o *topicErase) confirm(topic string, found eraser.Found) error {
+	if err := o.Preview(o.yes, func(p *connect.Page, _ bool) { writeHits(p, found.Hits) }); err != nil {
+		return err
+	}
+	defer o.NoAnswerTimer.Stop() // The prompt starts it again.
+	return o.Confirm(o.yes, fmt.Sprintf("Erasing these records of %s on %s cannot be undone.", topic, o.Target))
 }
 
 // compactForErasure only warns of a failure, because the report lists the replicas that are not compacted.
@@ -140,6 +197,92 @@ func (a *App) addLastKeys(ctx context.Context, adm *kadm.Client, r *erasure.Repo
 	}
 }
 
+func writeHits(p *connect.Page, hits []*eraser.Hit) {
+	var rows [][]any
+	for _, h := range hits {
+		last := fmt.Sprint(h.Last)
+		if h.IsDeleted {
+			last += " (tombstone)"
+		}
+		rows = append(rows, []any{shell.Word(h.Key), h.Partition, h.Values, last})
+	}
+	p.Grid([]any{"KEY", "PARTITION", "VALUES", "LAST OFFSET"}, rows)
+}
+
+func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Result) {
+	if r.Tombstones > 0 {
+		p.Line("Wrote %s.", units.Plural(r.Tombstones, "tombstone"))
+		p.Line("")
+	}
+	if len(q.Keys) == 0 {
+		writeErasure(p, r.Report)
+		return
+	}
+	if r.IsErased() {
+		p.Line("Nothing is left of %s in %s: no record has such a key, and no copy remains of those that were deleted before %s.",
+			units.Plural(len(q.Keys), "key"), q.Topic, erasure.FormatCutOff(r.CutOff))
+		writeNotSeen(p, r.Report)
+		return
+	}
+	for _, key := range r.Missing {
+		p.Line("Not found: %s. Compare it with the keys that `%s` prints.", shell.Word(key),
+			shell.Holdfast("consume", q.Topic).With("-o", ":end", "--decode", "-f", `%k\n`))
+	}
+	if len(r.Hits) > 0 {
+		p.Line("%s still has:", q.Topic)
+		writeHits(p, r.Hits)
+		o.writeAdvice(p, q, r)
+		p.Line("")
+	}
+	if len(r.Places) > 0 {
+		p.Line("%s can still hold deleted records:", units.Plural(len(r.Places), "place"))
+	}
+	writePlaces(p, r.Report)
+	next := o.again(q.Topic)
+	if r.CutOff != 0 {
+		next = next.With("--cut-off", erasure.FormatCutOff(r.CutOff))
+	}
+	p.Line("Continue with `%s`.", next)
+}
+
+// writeAdvice says what removes the records that the topic still has.
+func (o *topicErase) writeAdvice(p *connect.Page, q eraser.Request, r eraser.Result) {
+	if r.IsCompacted {
+		isLive := func(h *eraser.Hit) bool { return !h.IsDeleted }
+		if r.CutOff != 0 && slices.ContainsFunc(r.Hits, isLive) {
+			p.Line("A key that does not end with a tombstone was written again, and gets none with this cut-off. `%s` erases it too.",
+				o.again(q.Topic))
+		}
+		return
+	}
+	p.Line("The topic is not compacted, so only retention or a trim deletes them, together with all older records:")
+	var last int64
+	for i, h := range r.Hits {
+		last = max(last, h.Last)
+		if i+1 < len(r.Hits) && r.Hits[i+1].Partition == h.Partition {
+			continue
+		}
+		p.Line("  `%s` deletes offsets %d to %d, up to %s.", shell.Holdfast("topic trim", q.Topic).With("-p", h.Partition, "-o", last+1),
+			h.LogStart, last, units.Plural(last+1-h.LogStart, "record"))
+		last = 0
+	}
+}
+
+// again returns this command without its cut-off and --check.
+func (o *topicErase) again(topic string) shell.Command {
+	c := shell.Holdfast("topic erase", topic)
+	for _, key := range o.keys {
+		c = c.With("--key", key)
+	}
+	if o.keyFile != "" {
+		c = c.With("--keys-file", o.keyFile)
+	}
+	if o.decodes {
+		c = c.With("--decode")
+	}
+	return c
+}
+
 func writeErasure(p *connect.Page, r erasure.Report) {
 	cutOff := erasure.FormatCutOff(r.CutOff)
 	subject := fmt.Sprintf("records of %s that were deleted before %s", r.Topic, cutOff)
@@ -150,24 +293,35 @@ func writeErasure(p *connect.Page, r erasure.Report) {
 	case len(r.Places) > 0:
 		p.Line("%s can still hold %s:", units.Plural(len(r.Places), "place"), subject)
 	case len(r.Unknown) > 0:
-		p.Line("It is unknown whether anything is left of the %s.", subject)
+		p.Line("It is unknown whether a copy is left of the %s.", subject)
 	default:
-		p.Line("Nothing is left of the %s.", subject)
+		p.Line("No copy is left of the %s.", subject)
+		for _, text := range r.Notes {
+			p.Line("%s", text)
+		}
+		p.Line("No key was searched, so consumers may still get a value that its tombstone has missed. --key checks that.")
+		writeNotSeen(p, r)
+		return
 	}
+	writePlaces(p, r)
+	p.Line("Ask again with `%s`.", shell.Holdfast("topic erase", r.Topic).With("--check", "--cut-off", cutOff))
+}
+
+func writeNotSeen(p *connect.Page, r erasure.Report) {
+	p.Line("This command cannot see: %s.", strings.Join(r.NotSeen, "; "))
+}
+
+// writePlaces writes the places, and what could not be checked.
+func writePlaces(p *connect.Page, r erasure.Report) {
 	for _, place := range r.Places {
 		p.Line("")
 		writePlace(p, place)
 	}
-	p.Line("")
-	for _, text := range r.Notes {
-		p.Line("%s", display.Clean(text))
+	if len(r.Places) > 0 {
+		p.Line("")
 	}
 	for _, text := range r.Unknown {
-		p.Line("Not checked: %s", display.Clean(text))
-	}
-	p.Line("This command cannot see: %s.", display.Clean(strings.Join(r.NotSeen, "; ")))
-	if len(r.Places)+len(r.Unknown) > 0 {
-		p.Line("Ask again with `%s`.", shell.Holdfast("topic erase", r.Topic).With("--check", "--cut-off", cutOff))
+		p.Line("Not checked: %s", text)
 	}
 }
 

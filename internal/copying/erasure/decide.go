@@ -52,7 +52,14 @@ func (s *Survey) AtCutOff() []Log {
 		case i >= len(recorded.Partitions) || slices.Contains(leaderless, i):
 			l.LogBounds = meta.LogBounds{}
 		default: // A forced recovery can lower the log end.
+			start := l.Start
 			l.Start, l.End = recorded.Partitions[i].Start, min(recorded.Partitions[i].End, l.End)
+			if s.Call.ByKey {
+				l.trimmedEnd = min(start, l.End)
+			}
+			if l.SupersedeEnd < l.End { // Otherwise the store is checked for all that compaction has removed below the end.
+				l.Start = max(l.Start, l.trimmedEnd)
+			}
 		}
 		// The store must lack what the leader has removed. If that is not everything yet, the leader is listed itself.
 		l.SupersedeEnd, l.Reaped = min(l.SupersedeEnd, l.End), min(l.Reaped, l.End)
@@ -70,7 +77,7 @@ func (c Copy) isLeft(logs []Log) bool {
 	}
 	switch l := logs[c.Partition]; c.Kind {
 	case TrimmedRecords:
-		return c.From < l.Start
+		return c.From < max(l.Start, l.trimmedEnd)
 	case AbortedRecords: // A segment with lower offsets is listed as trimmed.
 		return l.Start <= c.From && c.From < l.End
 	default:
@@ -79,9 +86,12 @@ func (c Copy) isLeft(logs []Log) bool {
 }
 
 // Decide lists the places that can still hold records that were deleted before the cut-off.
-func (s *Survey) Decide() Report {
+func (s *Survey) Decide(hasArchive bool) Report {
 	r := Report{Topic: s.Call.Topic, CutOff: s.Call.CutOff, Exists: s.Topic != nil, Places: s.places(), Unknown: []string{},
-		NotSeen: notSeen}
+		NotSeen: notSeen(hasArchive)}
+	if r.Exists {
+		r.IsMirror, r.Places = s.Topic.Mirror.IsCopying(), append(r.Places, s.staleReplicas()...)
+	}
 	for _, t := range s.Deleted {
 		r.Places = append(r.Places, Place{Kind: DeletedTopic, Detail: "a deleted topic of this name can still be undeleted",
 			Until: t.Deleted.Until, Remedy: fmt.Sprintf("`%s` removes it now.", shell.Holdfast("topic purge", r.Topic))})

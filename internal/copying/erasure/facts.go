@@ -22,6 +22,11 @@ type Call struct {
 	// CutOff is the time before which the records were deleted. 0 means now.
 	CutOff kafka.Timestamp `json:"cut_off_ms,omitzero"`
 	Step   Step            `json:"step"`
+	// ByKey says that the cut-off also covers the records below its log ends that a trim or retention removes before compaction
+	// does. With the step Begin, it records the log ends also if the topic has stopped being compacted.
+	ByKey bool `json:"by_key,omitzero"`
+	// Spans is set only between brokers. Each replica counts its records in the span of its partition.
+	Spans map[kafka.PartitionIndex]Span `json:"spans,omitzero"`
 	// Starts are the log start offsets after the trim that PreviewTrim asks about.
 	Starts map[kafka.PartitionIndex]kafka.Offset `json:"starts,omitzero"`
 	// Metadata is set only between brokers. The receiver answers with its Findings once it has applied this offset.
@@ -65,6 +70,9 @@ type Findings struct {
 	Led    []Log          `json:"led,omitzero"` // Led has the partitions that the broker leads.
 	Copies []Copy         `json:"copies,omitzero"`
 	Errors []string       `json:"errors,omitzero"` // Errors say what could not be examined.
+
+	Replicas map[kafka.PartitionIndex]Replica `json:"replicas,omitempty"`
+	Records  map[kafka.PartitionIndex]int64   `json:"records,omitempty"` // Records counts those in the call's spans.
 }
 
 // Log has the offsets of a leader's log.
@@ -74,6 +82,8 @@ type Log struct {
 	// SupersedeEnd and Reaped are those of the compaction ledger, also if the topic is not compacted any more.
 	SupersedeEnd kafka.Offset `json:"supersede_end,omitzero"`
 	Reaped       kafka.Offset `json:"reaped,omitzero"`
+
+	trimmedEnd kafka.Offset // trimmedEnd is how far the log start has followed the cut-off's log end, with Call.ByKey.
 }
 
 // HasDeleted reports whether any record has been trimmed, has expired or was compacted away.

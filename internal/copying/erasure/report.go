@@ -6,8 +6,9 @@ import "holdfast/internal/protocol/kafka"
 type Report struct {
 	Topic  string          `json:"topic"`
 	CutOff kafka.Timestamp `json:"cut_off_ms"`
-	// Exists and IsCompacted describe the topic that has the name now. Only the step Begin sets IsCompacted.
+	// Exists, IsMirror and IsCompacted describe the topic that has the name now. Only the step Begin sets IsCompacted.
 	Exists      bool `json:"exists"`
+	IsMirror    bool `json:"mirror,omitzero"`
 	IsCompacted bool `json:"compacted,omitzero"`
 	// Places can still hold deleted records. Unknown says what could not be checked, and NotSeen what is never checked.
 	Places  []Place  `json:"places"`
@@ -38,6 +39,7 @@ type Kind string
 // The kinds of copies.
 const (
 	Uncompacted    Kind = "replica"
+	StaleReplica   Kind = "stale-replica"
 	DeletedFiles   Kind = "deleted-files"
 	TrimmedRecords Kind = "trimmed-records"
 	AbortedRecords Kind = "aborted-records"
@@ -50,6 +52,12 @@ const (
 	RestorePoints  Kind = "restore-points"
 )
 
-var notSeen = []string{"other clusters and archives", "removed brokers", "derived, dead letter and restored topics",
-	"a value that consumers still get, as in another partition than its tombstone or in a topic that is not compacted",
-	"disk snapshots", "a bucket's old versions", "blocks that a file system has freed"}
+// notSeen returns the places that are never checked.
+func notSeen(hasArchive bool) []string {
+	list := []string{"other clusters", "removed brokers", "derived and dead letter topics", "disk snapshots",
+		"blocks that a file system has freed"}
+	if hasArchive {
+		list = append(list, "other archives", "restored topics", "a bucket's old versions")
+	}
+	return list
+}

@@ -31,14 +31,17 @@ func (s *Service) Local(ctx context.Context, call erasure.Call) erasure.Findings
 	if err := s.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
 		return erasure.Findings{Errors: []string{"its metadata is behind: " + err.Error()}}
 	}
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
 	c := localCheck{Service: s, call: call, image: s.Quorum.Image()}
+	c.Replicas, c.Records = map[kafka.PartitionIndex]erasure.Replica{}, map[kafka.PartitionIndex]int64{}
 	served := map[string]bool{}
 	for _, p := range s.Broker.Partitions() {
 		if !c.isTopic(p.ID().TopicID) || call.Step == erasure.Begin && !p.Offsets().Leading {
 			continue
 		}
 		served[p.Log().Dir()] = true
-		if err := c.replica(p); err != nil {
+		if err := c.replica(ctx, p); err != nil {
 			c.Errors = append(c.Errors, fmt.Sprintf("partition %d: %v", p.ID().Partition, err))
 		}
 	}
@@ -71,7 +74,7 @@ func (c *localCheck) after(d time.Duration) kafka.Timestamp {
 	return c.Broker.Confirmer().Stamp() + kafka.Timestamp(d.Milliseconds())
 }
 
-func (c *localCheck) replica(p *partition.Partition) error {
+func (c *localCheck) replica(ctx context.Context, p *partition.Partition) error {
 	if c.call.Step == erasure.Finish {
 		if err := c.Broker.DropTrimmed(p); err != nil {
 			return err
@@ -89,7 +92,8 @@ func (c *localCheck) replica(p *partition.Partition) error {
 	if offsets.Leading {
 		end := offsets.LogEnd
 		// Other replicas may have aborted records that this one has evicted.
-		if !config.Compact && aborted == kafka.NoOffset && v.Ledger.SupersedeEnd == 0 {
+		hasTombstones := c.call.ByKey && c.call.Step == erasure.Begin
+		if !config.Compact && !hasTombstones && aborted == kafka.NoOffset && v.Ledger.SupersedeEnd == 0 {
 			end = max(offsets.LogStart, offsets.LocalStart)
 		}
 		c.Led = append(c.Led, erasure.Log{Partition: index, LogBounds: meta.LogBounds{Start: offsets.LogStart, End: end},
@@ -117,7 +121,24 @@ func (c *localCheck) replica(p *partition.Partition) error {
 	}
 	unlinked, err := p.Log().FirstUnlinked() // This comes last, because a segment that is removed meanwhile becomes such a file.
 	c.Add(index, unlinked, deleted)
-	return err
+	return cmp.Or(err, c.count(ctx, p, &v))
+}
+
+// count adds how far the replica is compacted, with the number of its records in the call's span.
+func (c *localCheck) count(ctx context.Context, p *partition.Partition, v *compaction.View) error {
+	index, own := p.ID().Partition, v.Ledger.Progress(v.Start)
+	c.Replicas[index] = erasure.Replica{IsCompacted: p.Config().Compact, Start: v.Start, SupersedeEnd: v.Ledger.SupersedeEnd,
+		Reaped: v.Ledger.Reaped, OwnCleaned: max(own.Cleaned, v.Start), OwnReaped: max(own.Reaped, v.Start)}
+	span, isAsked := c.call.Spans[index]
+	if !isAsked {
+		return nil
+	}
+	records, err := p.Log().CountRecords(ctx, span.From, span.To)
+	if err != nil {
+		return fmt.Errorf("it was not compared with the other replicas: %w", err)
+	}
+	c.Records[index] = records
+	return nil
 }
 
 // compacted adds what compaction has not removed yet. `last` is the last committed offset, which it never removes.

@@ -55,13 +55,17 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 	if call.CutOff == 0 || call.CutOff > now {
 		call.CutOff = now
 	}
-	call.Metadata = image.Offset()
+	call.Metadata, call.Spans = image.Offset(), nil
 	survey := &erasure.Survey{Call: call, Topic: t, Deleted: slices.Collect(image.DeletedAs(call.Topic))}
-	members := slices.DeleteFunc(image.Brokers(), func(b *meta.Broker) bool { return !b.Role.HoldsPartitions() })
+	members := image.Brokers() // A member that is only a controller may have been a broker.
 	if call.Step == erasure.Begin {
 		return s.begin(ctx, survey, members, now)
 	}
 	survey.Findings = s.ask(ctx, members, call)
+	call.Spans = survey.Spans()
+	if len(call.Spans) > 0 {
+		survey.Findings = s.ask(ctx, members, call)
+	}
 	short, cancel = context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	copies, err := s.Archiver.Remains(short, survey)
@@ -70,7 +74,7 @@ func (s *Service) Handle(ctx context.Context, call erasure.Call) (erasure.Report
 		store.Copies, store.Errors = nil, []string{"the store was not checked: " + err.Error()}
 	}
 	survey.Findings = append(survey.Findings, store)
-	return survey.Decide(), nil
+	return survey.Decide(image.Archive() != nil), nil
 }
 
 // begin records the leaders' offsets for a cut-off that has none, under the time `now`, which also covers earlier cut-offs.

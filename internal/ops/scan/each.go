@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,10 @@ const fetchBytes = 4 << 20
 
 // Each calls `take` for every record in a span, including records of aborted and open transactions. A record is
 // valid only during the call. Offsets that were deleted or recorded as lost are skipped without an error. After an
-// error, `next` is the first offset that may not have been delivered.
-func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, _ error) {
+// error, `next` is the first offset that may not have been delivered. The batches after one that cannot be unpacked are still read.
+func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, firstErr error) {
 	var u unpacker
+	next = s.To
 	for s.From < s.To {
 		batches, err := fetchBatches(ctx, l, l.At(s.Partition, s.From, fetchBytes))
 		if errors.Is(err, kerr.OffsetOutOfRange) {
@@ -27,16 +29,16 @@ func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r deco
 			}
 		}
 		if err != nil {
-			return s.From, err
+			return min(next, s.From), cmp.Or(firstErr, err)
 		}
 		for i := range batches {
-			if err := u.eachWithin(&batches[i], s, take); err != nil {
-				return s.From, err
+			if err := u.eachWithin(&batches[i], s, take); err != nil && firstErr == nil {
+				next, firstErr = s.From, err
 			}
 			s.From = batches[i].end()
 		}
 	}
-	return s.To, nil
+	return next, firstErr
 }
 
 func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record)) error {

@@ -2,6 +2,7 @@ package backups_test
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"path"
 	"regexp"
@@ -17,7 +18,9 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/eraser"
 	"holdfast/internal/ops/plan"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/operation"
@@ -394,6 +397,115 @@ func TestErasure_NeedsThePermissionToDeleteAndIsAudited(t *testing.T) {
 		events := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return !strings.Contains(line, `"erase"`) })
 		if len(events) != 1 || !regexp.MustCompile(`User:ann.*"orders".*cut-off=`).MatchString(events[0]) {
 			t.Errorf("audit events = %q, want one of User:ann with the topic and the cut-off", events)
+		}
+	})
+}
+
+func TestErasure_ListsKeptEntriesWithCutOrUnknownNames(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 1)
+		long := strings.Repeat("n", 125) + "-12" + strings.Repeat("n", 121)
+		v.Topic(long, 1)
+		v.Topic("other", 1)
+		id, other := v.PartitionID(long, 0).TopicID, v.PartitionID("other", 0).TopicID
+		listed := []string{"backup-2027", "notes", fmt.Sprintf("%.128s.tail.%s.0.1.2-5.crash.unreported", long, id),
+			fmt.Sprintf("%.127s_.tail.%s.0.1.2-5.restore", long, id), fmt.Sprintf("%.226s-0.%s.1.5", long, id)}
+		unlisted := []string{"metadata.1-000000001234", "metadata.2-00000000abcd.tmp",
+			fmt.Sprintf("%.128s.tail.%s.0.1.2-5.crash", long, other)}
+		for _, name := range slices.Concat(listed, unlisted) {
+			v.Must(v.Brokers[0].Env.Disk.MkdirAll(path.Join(brokertest.DataDir, "holdfast.kept", name)))
+		}
+		slices.Sort(listed)
+		for _, state := range []string{"exists", "is purged"} {
+			var got []string
+			for _, p := range placesOf(erase(v, long, 0), erasure.SetAside) {
+				got = append(got, path.Base(strings.Fields(p.Detail)[0]))
+			}
+			if !slices.Equal(got, listed) {
+				t.Errorf("while the topic %s, set-aside places = %q, want %q", state, got, listed)
+			}
+			if state == "exists" {
+				purge(v, long)
+				<-time.After(5 * time.Second)
+			}
+		}
+	})
+}
+
+func setPolicy(v fixture.ArchiveCluster, topic, policy string) {
+	v.T.Helper()
+	answers, err := kadm.NewClient(v.Admin).AlterTopicConfigs(v.T.Context(), brokertest.SetConfigs("cleanup.policy", policy), topic)
+	v.Must(err)
+	v.Must(answers[0].Err)
+	<-time.After(time.Second)
+}
+
+func TestErasure_ListsAReplicaThatMissedTheCompactionUntilItIsReplaced(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 3)
+		v.CreateOn(v.Admin, "orders", 1, "2", 1, 2, 3)
+		putKeyed(v, "orders", "ann", private)
+		<-time.After(time.Second)
+		v.Brokers[2].Kill(1)
+		v.AwaitISR(v.Admin, "orders", 0, 2)
+		setPolicy(v, "orders", "compact")
+		putKeyed(v, "orders", "ann", "new")
+		cutOff := erase(v, "orders", 0).CutOff
+		<-time.After(10 * time.Second)
+		setPolicy(v, "orders", "delete")
+		v.StartAll()
+		v.AwaitISR(v.Admin, "orders", 0, 3)
+		places := placesOf(erase(v, "orders", cutOff), erasure.StaleReplica)
+		if len(places) != 1 || !slices.Equal(places[0].Brokers, []kafka.BrokerID{3}) || !strings.Contains(places[0].Remedy, "--to 1,2 ") {
+			t.Fatalf("stale replicas = %+v, want that of broker 3, with a move to the others", places)
+		}
+		admin := kadm.NewClient(v.Admin)
+		for _, replicas := range [][]int32{{1, 2}, {1, 2, 3}} {
+			v.Reassign(admin, "orders", replicas...)
+			v.AwaitISR(v.Admin, "orders", 0, len(replicas))
+		}
+		awaitErased(v, "orders", cutOff)
+	})
+}
+
+func TestErasure_AsksAMemberThatHasBecomeOnlyAController(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 3)
+		v.CreateOn(v.Admin, "orders", 1, "1", 1, 2)
+		former := v.Brokers[2]
+		v.Must(former.Stop())
+		kept := path.Join(brokertest.DataDir, "holdfast.kept", fmt.Sprintf("orders-0.%s.1.5", v.PartitionID("orders", 0).TopicID))
+		v.Must(former.Env.Disk.MkdirAll(kept))
+		former.Roles = "controller"
+		v.StartAll()
+		<-time.After(5 * time.Second)
+		if r := erase(v, "orders", 0); len(r.Places) != 1 || !slices.Equal(r.Places[0].Brokers, []kafka.BrokerID{3}) {
+			t.Errorf("places = %+v and unknown = %q, want the directory on member 3", r.Places, r.Unknown)
+		}
+		v.Must(former.Env.Disk.RemoveAll(kept))
+		awaitErased(v, "orders", 0)
+	})
+}
+
+// The search no longer finds the key then, but the segment still has its value.
+func TestErasure_ByKeyCoversATrimThatComesBeforeTheCompaction(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 1)
+		v.Topic("orders", 1, "cleanup.policy", "compact", "min.compaction.lag.ms", "3600000")
+		putKeyed(v, "orders", "ann", private)
+		run := func(cutOff kafka.Timestamp) eraser.Result {
+			r, err := eraser.Run(t.Context(), &ops.Conn{Client: v.Admin, Clock: clock.Real{}}, eraser.Request{
+				Call: erasure.Call{Topic: "orders", Step: erasure.Finish, CutOff: cutOff}, Keys: []string{"ann"},
+				Confirm: func(eraser.Found) error { return nil }, Compact: func(context.Context) {}})
+			v.Must(err)
+			return r
+		}
+		cutOff := run(0).CutOff
+		putKeyed(v, "orders", "bob", "stays")
+		setPolicy(v, "orders", "delete")
+		v.MustTrim("orders", 2)
+		if r := run(cutOff); len(r.Hits) != 0 || len(placesOf(r.Report, erasure.TrimmedRecords)) != 1 {
+			t.Errorf("result = %+v, want no record of the key, but trimmed records", r)
 		}
 	})
 }

@@ -1,0 +1,146 @@
+package eraser
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/jsonin"
+	"holdfast/internal/ops/decode/schemalookup"
+)
+
+// match says what a stored key has to do with the keys to erase. It is empty for an unrelated key.
+type match struct {
+	key     string // key is the one to erase, as the user gave it.
+	isExact bool   // isExact is false for a key that is only similar, which is never erased.
+	stored  string // stored is the stored key, decoded if it has a schema id.
+}
+
+// matcher compares stored keys with the keys to erase, in a time that does not depend on their number.
+type matcher struct {
+	decoder *decode.Reader // decoder is nil if keys are compared only by their bytes.
+	byBytes map[string]bool
+	byForm  map[string]string // byForm has the keys by form.exact.
+	// byShape groups the keys that have the same fields. bySharedFields indexes a group by the values of those fields that a
+	// stored key has too, and is filled on demand.
+	byShape        map[string][]form
+	bySharedFields map[[2]string]map[string]string
+	hasBinary      bool
+}
+
+// form is a key as a list of its scalar values. A key that is not JSON is one string.
+type form struct {
+	text   string
+	values []string          // values has the path, the type and the text of each value.
+	fields map[string]string // fields has the text of each value, without surrounding spaces, by its path.
+}
+
+func formOf(text string) form {
+	f := form{text: text, fields: map[string]string{}}
+	v, err := jsonin.Parse([]byte(text))
+	if err != nil {
+		v = &jsonin.Value{Kind: jsonin.String, Text: text}
+	}
+	f.add("", v)
+	return f
+}
+
+func (f *form) add(path string, v *jsonin.Value) {
+	if len(v.Members) == 0 {
+		f.values = append(f.values, path+"="+strconv.Itoa(int(v.Kind))+strconv.Quote(v.Text))
+		f.fields[path] = strings.TrimFunc(v.Text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+	}
+	for _, member := range v.Members {
+		f.add(path+strconv.Itoa(int(v.Kind))+strconv.Quote(member.Name), member)
+	}
+}
+
+// exact is equal for two keys that differ only in the layout of their JSON and the order of their fields.
+func (f form) exact() string { return strings.Join(slices.Sorted(slices.Values(f.values)), "\n") }
+
+// loose returns the values at the paths, without their types and surrounding spaces.
+func (f form) loose(paths []string) (text string) {
+	for _, path := range paths {
+		text += strconv.Quote(f.fields[path])
+	}
+	return text
+}
+
+func newMatcher(keys []string, decoder *decode.Reader) *matcher {
+	m := &matcher{decoder: decoder, byBytes: map[string]bool{}, byForm: map[string]string{}, byShape: map[string][]form{},
+		bySharedFields: map[[2]string]map[string]string{}}
+	for _, key := range keys {
+		f := formOf(key)
+		shape := strings.Join(slices.Sorted(maps.Keys(f.fields)), "\n")
+		m.byBytes[key], m.byForm[f.exact()], m.byShape[shape] = true, key, append(m.byShape[shape], f)
+		m.hasBinary = m.hasBinary || !isText(key)
+	}
+	return m
+}
+
+func isText(key string) bool {
+	return utf8.ValidString(key) && !strings.ContainsFunc(key, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
+}
+
+// match compares a record's key. An error means that the key may be one of those to erase.
+func (m *matcher) match(ctx context.Context, r decode.Record) (match, error) {
+	if m.byBytes[string(r.Key)] {
+		return match{string(r.Key), true, string(r.Key)}, nil
+	}
+	if m.decoder == nil {
+		id, err := decode.IDOf(r.Key, r.KeyID)
+		if !m.hasBinary && (err != nil || id != schemalookup.ID{}) {
+			return match{}, errors.New("it has a schema id, so add --decode")
+		}
+		return m.similar(formOf(string(r.Key))), nil
+	}
+	switch got := m.decoder.Key(ctx, r); {
+	case got.Outcome == decode.Decoded:
+		f := formOf(string(got.JSON))
+		if key, isWanted := m.byForm[f.exact()]; isWanted {
+			return match{key, true, f.text}, nil
+		}
+		return m.similar(f), nil
+	case got.Outcome != decode.NoID:
+		return match{}, fmt.Errorf("it does not decode: %s", got.Reason())
+	case !isText(string(r.Key)):
+		return match{}, errors.New("it has no schema id, and is not text")
+	}
+	return m.similar(formOf(string(r.Key))), nil
+}
+
+// similar finds a key to erase that agrees with the stored one in all the fields that both have, apart from spaces and types.
+func (m *matcher) similar(stored form) match {
+	paths := slices.Sorted(maps.Keys(stored.fields))
+	for shape, keys := range m.byShape {
+		shared := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+			_, has := keys[0].fields[path]
+			return !has
+		})
+		own := shared
+		if shape == "" && len(paths) == 1 { // The user may have given only the value of the key's one field.
+			shared, own = []string{""}, paths
+		}
+		if len(shared) == 0 {
+			continue
+		}
+		id := [2]string{shape, strings.Join(shared, "\n")}
+		if m.bySharedFields[id] == nil {
+			m.bySharedFields[id] = map[string]string{}
+			for _, f := range keys {
+				m.bySharedFields[id][f.loose(shared)] = f.text
+			}
+		}
+		if key, has := m.bySharedFields[id][stored.loose(own)]; has {
+			return match{key: key, stored: stored.text}
+		}
+	}
+	return match{}
+}
