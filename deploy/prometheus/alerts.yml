@@ -4,6 +4,20 @@
 # A rule that stands for a finding of `holdfast cluster health` has no threshold of its own. It reads what the broker has
 # decided, and "for" only delays it.
 groups:
+  # These rules keep the active controller's findings while it changes, so that no alert ends or starts again.
+  - name: holdfast-findings
+    rules:
+      # The controller's rounds in a row, or 0 without a current result. A controller of 0.8.0 gives no series.
+      - record: job:holdfast_cluster_findings_rounds:max
+        expr: (max by (job) (holdfast_cluster_findings_rounds) or 0 * max by (job) (up{job=~"holdfast.*"}))
+          unless on (job) (kafka_controller_kafkacontroller_activecontrollercount == 1
+          unless on (job, instance) holdfast_cluster_findings_rounds)
+
+      # A new controller needs some minutes to find again what its predecessor knew. Until then, this keeps its own last value.
+      - record: job:holdfast_cluster_findings:max
+        expr: max by (job, alert, code, link) (holdfast_cluster_findings)
+          or (job:holdfast_cluster_findings:max and on (job) job:holdfast_cluster_findings_rounds:max < 4)
+
   # Records have been lost, or clients cannot work.
   - name: holdfast-critical
     rules:
@@ -38,7 +52,9 @@ groups:
       # Fires when: No controller is active.
       # What to do: Start the brokers, or [recover the cluster](docs/guide/recover.md#recover-from-a-lost-majority).
       - alert: HoldfastNoController
+        # A ready broker that knows a controller shows that only the controller's metrics are missing.
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job=~"holdfast.*"}) == 0
+          unless on (job) (kafka_server_raftmetrics_current_leader != -1 and on (job, instance) holdfast_ready == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -108,6 +124,7 @@ groups:
       # What to do: [Save them](docs/reference/mirrors.md#a-mirror-has-diverged): this may be the only copy.
       - alert: HoldfastMirrorDiverged
         expr: sum by (job, link) (holdfast_mirror_partitions{state="diverged"}) > 0
+          or max by (job, link) (job:holdfast_cluster_findings:max{alert="HoldfastMirrorDiverged"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "The source of link {{ $labels.link }} of {{ $labels.job }} has lost records that were copied: see holdfast cluster health"
@@ -115,7 +132,7 @@ groups:
       # Fires when: A producer wrote to the source cluster after `mirror promote`.
       # What to do: Point it at this cluster, and run `mirror save`.
       - alert: HoldfastMirrorLateWrites
-        expr: max by (job, link) (holdfast_mirror_late_offsets) > 0
+        expr: max by (job, link) (job:holdfast_cluster_findings:max{alert="HoldfastMirrorLateWrites"}) > 0
         labels: {severity: critical}
         annotations:
           summary: "The source of link {{ $labels.link }} of {{ $labels.job }} was written to after the mirror was promoted: see holdfast cluster health"
@@ -376,7 +393,7 @@ groups:
       # Fires when: A standby's lag, or the duration of its first copy, exceeds `mirror.window.max.ms`.
       # What to do: Read `mirror status`.
       - alert: HoldfastStandbyBehind
-        expr: max by (job, link) (holdfast_mirror_loss_window_seconds - holdfast_mirror_loss_window_max_seconds) > 0
+        expr: max by (job, link) (job:holdfast_cluster_findings:max{alert="HoldfastStandbyBehind"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -385,7 +402,7 @@ groups:
       # Fires when: Mirrored partitions are paused, or await a comparison with the source.
       # What to do: Follow `cluster health`.
       - alert: HoldfastMirrorPaused
-        expr: sum by (job, link) (holdfast_mirror_partitions{state=~"paused|checking"}) > 0
+        expr: max by (job, link) (job:holdfast_cluster_findings:max{alert="HoldfastMirrorPaused"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -394,7 +411,7 @@ groups:
       # Fires when: Mirroring skips a topic, partition or group.
       # What to do: Read `mirror status`.
       - alert: HoldfastMirrorLeftOut
-        expr: max by (job, link) (holdfast_mirror_left_out) > 0
+        expr: max by (job, link) (job:holdfast_cluster_findings:max{alert="HoldfastMirrorLeftOut"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -403,7 +420,7 @@ groups:
       # Fires when: The newest complete restore point is older than three times `archive.interval.ms` plus a minute.
       # What to do: Read `archive status`.
       - alert: HoldfastBackupStale
-        expr: max by (job) (holdfast_archive_point_age_seconds - holdfast_archive_point_age_max_seconds) > 0
+        expr: max by (job) (job:holdfast_cluster_findings:max{alert="HoldfastBackupStale"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -412,8 +429,7 @@ groups:
       # Fires when: The newest verified restore point is older than four times `archive.interval.ms` plus a minute, while points wait to be read back.
       # What to do: Read `archive status`.
       - alert: HoldfastBackupUnsound
-        expr: max by (job) (holdfast_archive_sound_point_age_seconds - holdfast_archive_sound_point_age_max_seconds) > 0
-          unless max by (job) (holdfast_archive_unread_points) == 0
+        expr: max by (job) (job:holdfast_cluster_findings:max{alert="HoldfastBackupUnsound"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -422,20 +438,22 @@ groups:
       # Fires when: A kept restore point may need a damaged backup file.
       # What to do: Read `archive list`.
       - alert: HoldfastBackupDamaged
-        expr: max by (job) (holdfast_archive_damaged_objects) > 0
+        expr: max by (job) (job:holdfast_cluster_findings:max{alert="HoldfastBackupDamaged"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "The backup storage of {{ $labels.job }} has damaged objects: see holdfast archive list"
 
-      # Fires when: A broker cannot use the backup store.
+      # Fires when: A broker cannot use the backup store, or the controller cannot make restore points.
       # What to do: Run `archive check`.
       - alert: HoldfastBackupStoreFails
         expr: holdfast_archive_store_failing_seconds > 0
+          or (max by (job) (job:holdfast_cluster_findings:max{alert="HoldfastBackupStoreFails"}) > 0
+          unless on (job) holdfast_archive_store_failing_seconds > 0)
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot use the backup storage: see holdfast archive check"
+          summary: "{{ or $labels.instance \"The controller\" }} cannot use the backup storage: see holdfast archive check"
 
       # Fires when: A tiered partition has [stopped evicting](docs/reference/tiering.md#health-and-metrics).
       # What to do: Follow `cluster health`.
@@ -458,11 +476,11 @@ groups:
       # Fires when: A partition is at 80 % of its limit in the store.
       # What to do: Lower the retention, or add partitions.
       - alert: HoldfastTieredPartitionLarge
-        expr: holdfast_tier_fill_ratio >= 0.8
+        expr: max by (job) (job:holdfast_cluster_findings:max{alert="HoldfastTieredPartitionLarge"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A tiered partition on {{ $labels.instance }} nears its size limit: see holdfast cluster health"
+          summary: "A tiered partition of {{ $labels.job }} nears its size limit: see holdfast cluster health"
 
       # Fires when: A certificate, its issuer or a client CA is in the last quarter of its life, and has less than 14 days left.
       # What to do: [Replace the file](docs/reference/security.md#certificate-expiry).
@@ -517,11 +535,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} could not write events to its audit log"
 
-      # Fires when: A broker reports a finding that has no alert of its own, such as an invalid setting.
+      # Fires when: Prometheus gets no current findings from the controller, so most alerts about backups and mirrors cannot change.
+      # What to do: Run `cluster health`, and check that Prometheus scrapes the active controller.
+      - alert: HoldfastFindingsUnknown
+        expr: job:holdfast_cluster_findings_rounds:max == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The controller of {{ $labels.job }} exports no current findings: see holdfast cluster health"
+
+      # Fires when: Health has a finding with no alert of its own, such as an invalid setting, backups that are not made, or a stopped restore.
       # What to do: [Look up its code](docs/reference/findings.md). If the state is intended, silence the alert for that `code`.
       - alert: HoldfastFinding
         # The label "alert" names the rule that covers a finding, so this one gets those that have no other.
         expr: max by (job, code) (holdfast_findings{alert="HoldfastFinding"}) > 0
+          or max by (job, code) (job:holdfast_cluster_findings:max{alert="HoldfastFinding"}) > 0
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -1,5 +1,6 @@
 # promtool test rules deploy/prometheus/alerts_test.yml
 rule_files: [alerts.yml]
+group_eval_order: [holdfast-findings, holdfast-critical, holdfast-warning]
 tests:
   - name: a loss is one alert, however many brokers report it, and ends when it is accepted
     interval: 1m
@@ -372,14 +373,11 @@ tests:
   - name: a link is quiet through a restart of its source, and has one alert for each thing that lasts
     interval: 1m
     input_series:
-      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="a",link="old",state="copying"}', values: 3x20}
-      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="a",link="old",state="paused"}', values: 0 2 2 0x6 1x10}
-      - {series: 'holdfast_mirror_partitions{job="holdfast",instance="b",link="old",state="checking"}', values: 0x9 1x10}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="mirror-paused",alert="HoldfastMirrorPaused",link="old"}', values: _ 1 1 stale _x6 1x10}
       - {series: 'holdfast_mirror_partitions{job="holdfast",instance="b",link="old",state="diverged"}', values: 0x9 1x10}
-      - {series: 'holdfast_mirror_loss_window_seconds{job="holdfast",instance="a",link="old"}', values: 10 70 130 10x6 70+60x10}
-      - {series: 'holdfast_mirror_loss_window_max_seconds{job="holdfast",instance="a",link="old"}', values: 300x20}
-      - {series: 'holdfast_mirror_left_out{job="holdfast",instance="a",link="old"}', values: 0 1 0x7 1x10}
-      - {series: 'holdfast_mirror_late_offsets{job="holdfast",instance="a",link="old"}', values: 0x9 5x10}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="standby-behind",alert="HoldfastStandbyBehind",link="old"}', values: _x14 1x6}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="mirror-left-out",alert="HoldfastMirrorLeftOut",link="old"}', values: _ 1 stale _x7 1x10}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="late-writes",alert="HoldfastMirrorLateWrites",link="old"}', values: _x10 1x10}
     alert_rule_test:
       - {eval_time: 2m, alertname: HoldfastMirrorDiverged}
       - eval_time: 18m
@@ -415,13 +413,10 @@ tests:
   - name: a backup is quiet through one point that fails, and has one alert for each thing that lasts
     interval: 1m
     input_series:
-      - {series: 'holdfast_archive_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x60}
-      - {series: 'holdfast_archive_point_age_max_seconds{job="holdfast",instance="a"}', values: 2760x60}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-stale",alert="HoldfastBackupStale"}', values: _x46 1x14}
       - {series: 'holdfast_archive_store_failing_seconds{job="holdfast",instance="a"}', values: 0 60 120 0x30 60+60x30}
-      - {series: 'holdfast_archive_sound_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x130}
-      - {series: 'holdfast_archive_sound_point_age_max_seconds{job="holdfast",instance="a"}', values: 3660x130}
-      - {series: 'holdfast_archive_damaged_objects{job="holdfast",instance="a"}', values: 0x10 2x78 0x40}
-      - {series: 'holdfast_archive_unread_points{job="holdfast",instance="a"}', values: 3x126 0x3}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-unverified",alert="HoldfastBackupUnsound"}', values: _x62 1x64 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-damaged",alert="HoldfastBackupDamaged"}', values: _x11 1x78 stale}
     alert_rule_test:
       - {eval_time: 100m, alertname: HoldfastBackupUnsound}
       - eval_time: 125m
@@ -454,7 +449,7 @@ tests:
     input_series:
       - {series: 'holdfast_tier_stuck_partitions{job="holdfast",instance="a"}', values: 0x10 2x20}
       - {series: 'holdfast_tier_unreadable_partitions{job="holdfast",instance="a"}', values: 0x10 1x20}
-      - {series: 'holdfast_tier_fill_ratio{job="holdfast",instance="a"}', values: 0x10 0.9x20}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="tier-near-limit",alert="HoldfastTieredPartitionLarge"}', values: _x11 1x20}
     alert_rule_test:
       - {eval_time: 13m, alertname: HoldfastEvictionStuck}
       - eval_time: 20m
@@ -472,8 +467,8 @@ tests:
       - eval_time: 20m
         alertname: HoldfastTieredPartitionLarge
         exp_alerts:
-          - exp_labels: {job: holdfast, instance: a, severity: warning}
-            exp_annotations: {summary: "A tiered partition on a nears its size limit: see holdfast cluster health"}
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "A tiered partition of holdfast nears its size limit: see holdfast cluster health"}
 
   - interval: 1m
     input_series:
@@ -487,3 +482,67 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, code: invalid-setting, severity: warning}
             exp_annotations: {summary: "A broker of holdfast reports invalid-setting: see holdfast cluster health"}
+
+  - name: a finding fires without a break through a change of the controller, and ends when the new one does not find it
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast",instance="a"}', values: 1x40}
+      - {series: 'holdfast_cluster_findings_rounds{job="holdfast",instance="a"}', values: 1+1x14 stale}
+      - {series: 'holdfast_cluster_findings_rounds{job="holdfast",instance="b"}', values: 0x19 1+1x20}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-not-begun",alert="HoldfastFinding"}', values: 1x14 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="b",code="backup-not-begun",alert="HoldfastFinding"}', values: _x22 1x7 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="restore-stopped",alert="HoldfastFinding"}', values: 1x14 stale}
+    promql_expr_test:
+      - eval_time: 40m
+        expr: sum by (code) (count_over_time(ALERTS{alertstate="firing"}[1h]))
+        exp_samples: [{labels: '{code="backup-not-begun"}', value: 20}, {labels: '{code="restore-stopped"}', value: 13}]
+
+  - name: findings that are stale or not scraped are unknown, unless the controller is of 0.8.0
+    interval: 1m
+    input_series:
+      - {series: 'up{job="holdfast-stale",instance="a"}', values: 1x20}
+      - {series: 'holdfast_cluster_findings_rounds{job="holdfast-stale",instance="a"}', values: 0x20}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="holdfast-stale",instance="a"}', values: 1x20}
+      - {series: 'up{job="holdfast-old",instance="a"}', values: 1x20}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="holdfast-old",instance="a"}', values: 1x20}
+      - {series: 'up{job="holdfast-old",instance="b"}', values: 1x20}
+      - {series: 'holdfast_cluster_findings_rounds{job="holdfast-old",instance="b"}', values: 0x20}
+      - {series: 'up{job="holdfast",instance="a"}', values: 1x20}
+      - {series: 'holdfast_cluster_findings_rounds{job="holdfast",instance="a"}', values: 1+1x20}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="holdfast",instance="a"}', values: 1x20}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: HoldfastFindingsUnknown}
+      - eval_time: 15m
+        alertname: HoldfastFindingsUnknown
+        exp_alerts:
+          - exp_labels: {job: holdfast-stale, severity: warning}
+            exp_annotations: {summary: "The controller of holdfast-stale exports no current findings: see holdfast cluster health"}
+
+  - name: a controller that only Prometheus cannot reach is still a controller, but a broker that starts knows none
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="holdfast",instance="a"}', values: 0x20}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="holdfast",instance="a"}', values: 2x9 -1x10}
+      - {series: 'holdfast_ready{job="holdfast",instance="a"}', values: 1x20}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="holdfast",instance="starts"}', values: 0x20}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="holdfast",instance="starts"}', values: 0x20}
+      - {series: 'holdfast_ready{job="holdfast",instance="starts"}', values: 0x20}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: HoldfastNoController}
+      - eval_time: 12m
+        alertname: HoldfastNoController
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations: {summary: holdfast has no active controller}
+
+  - name: a store that fails only for the controller's restore points
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-store-fails",alert="HoldfastBackupStoreFails"}', values: 1x20}
+      - {series: 'holdfast_archive_store_failing_seconds{job="holdfast",instance="a"}', values: 0x20}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HoldfastBackupStoreFails
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "The controller cannot use the backup storage: see holdfast archive check"}

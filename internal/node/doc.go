@@ -63,6 +63,7 @@
 //	scrub.go        what health says of the scrub
 //	last_run.go     what this process leaves for the next one
 //	unsettled.go    the partitions that lack something, for the health of a large cluster
+//	cluster_findings.go  the active controller's findings about the cluster, for metrics
 //	risks.go        the failures that the cluster survives, for metrics
 //	rack_layout.go  warnings about replicas and votes that share a rack
 //	compaction.go what the admin listener says of the cleaner

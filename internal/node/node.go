@@ -115,6 +115,7 @@ type Node struct {
 	runs       *runRecorder
 	assessed   riskCache
 	rackLayout rackLayoutCache
+	diagnosed  atomic.Pointer[diagnosisRound]
 	arrivals   arrivals
 	readers    *groupquery.Querier
 	dispatcher *sharepartitionsvc.Dispatcher

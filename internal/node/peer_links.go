@@ -78,7 +78,11 @@ func brokenLinksSuffix(broken []reach.Link) string {
 		return ""
 	}
 	explained := max(0, slices.IndexFunc(broken, reach.Link.HasStaleDNS))
-	return "; " + healthcheck.DescribeLinks(broken) + "; " + broken[explained].Advice()
+	advice := broken[explained].Advice()
+	if !broken[explained].HasStaleDNS() && !broken[explained].BothEndsAlive() {
+		advice = "start the brokers that are down; if they run, " + advice
+	}
+	return "; " + healthcheck.DescribeLinks(broken) + "; " + advice
 }
 
 // probeLinksAtStart returns the links of a broker that is not registered yet, and so does not monitor its

@@ -38,7 +38,7 @@ func (r reporter) Report(ctx context.Context, asker kafka.BrokerID, route string
 	case route == report.SpaceRoute.Path, route == report.SizesRoute.Path, strings.HasPrefix(route, controllerRoute):
 		return r.node.serveReassignRoute(ctx, route)
 	}
-	return r.own.Get(ctx, route)
+	return r.own.FetchReport(ctx, route)
 }
 
 // handshakeRoute makes the receiving broker open a new connection back to the requesting broker. Clients cannot

@@ -485,6 +485,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.broadcastQuotaUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.group.Go(func() { n.charts.Run(background) })
+	n.group.Go(func() { n.runDiagnosis(background, reports.own) })
 	n.trafficLog.Add(n.traffic())
 	n.group.Go(func() { n.sampleTraffic(background) })
 	n.awaitAdmission(ctx)

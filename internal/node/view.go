@@ -53,7 +53,7 @@ func (n *Node) outline(image *meta.Image) admin.View {
 	id := n.dir.Identity()
 	v := admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Version: n.o.Version, Started: n.started,
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
-		Members: n.members(image), Facts: n.facts()}
+		Members: n.members(image), Facts: n.facts(), Cluster: n.ClusterFindings()}
 	v.Losses = func() report.LossLedger { return lossLedger(image) }
 	v.Signs.HasEvidence = n.signs.HasEvidence()
 	v.Archive = n.archiver.Summary(image)

@@ -7,9 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/serving/report"
 )
@@ -44,23 +42,4 @@ func explainNoArchive(a *Conn, err error) error {
 	}
 	return failure.WithFix(fmt.Errorf("a broker at %s knows no archive: %w", a.Target, ErrNoSuchReport),
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
-}
-
-// Backups returns the problems with the cluster's backups and restores. It sends no request if no broker's status
-// mentions an archive.
-func (s *survey) Backups(ctx context.Context, a *Conn) ([]finding.Finding, error) {
-	has := false
-	for _, status := range s.Statuses {
-		has = has || status.Archive
-	}
-	if !has {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
-	defer cancel()
-	status, err := Archive(ctx, a)
-	if err != nil {
-		return nil, fmt.Errorf("the cluster has not reported the state of its backups: %w", err)
-	}
-	return archivestatus.Findings(status), nil
 }

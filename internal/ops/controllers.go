@@ -100,14 +100,11 @@ func (a *Conn) voters(ctx context.Context, broker kmsg.Requestor) (all []healthc
 	for _, c := range list {
 		if c.Voter {
 			all = append(all, healthcheck.Controller{ID: kafka.BrokerID(c.ID), Address: c.Address, Up: !c.IsDown(),
-				Behind: c.Lag < 0 || c.Lag > controllerLagMax})
+				Behind: c.Lag < 0 || c.Lag > healthcheck.ControllerLagMax})
 		}
 	}
 	return all
 }
-
-// controllerLagMax is how many metadata entries a controller may lag and still count as caught up.
-const controllerLagMax = 100
 
 // electionSettleTime is how long a newly elected quorum leader needs to hear from all voters.
 const electionSettleTime = 500 * time.Millisecond

@@ -8,7 +8,6 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/report"
 )
@@ -39,27 +38,6 @@ func explainNoLinks(a *Conn, err error) error {
 	}
 	return failure.WithFix(fmt.Errorf("a broker at %s knows no links: %w", a.Target, ErrNoSuchReport),
 		"Run this against the Holdfast cluster that gets the copy, and upgrade it if it is older than this command.")
-}
-
-// Mirrors returns a summary of each mirror link. It sends no request if no broker's status mentions a link.
-func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrorstatus.Link, error) {
-	links := 0
-	for _, status := range s.Statuses {
-		links = max(links, status.Links)
-	}
-	if links == 0 {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
-	defer cancel()
-	all, err := Mirrors(ctx, a, "")
-	if err == nil && len(all.Links) < links {
-		err = errors.New("the brokers do not agree on which links there are")
-	}
-	if err != nil {
-		return nil, fmt.Errorf("the cluster has not reported the state of its mirrors: %w", err)
-	}
-	return mirrorstatus.All(all), nil
 }
 
 // ReadOnlyMirrors returns, by topic name, the reason why each mirrored or failed-back topic refuses writes. It

@@ -21,6 +21,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
+	"holdfast/internal/serving/diagnosis"
 	"holdfast/internal/serving/report"
 )
 
@@ -82,7 +83,7 @@ func (a *Conn) SkipUnresponsive(ctx context.Context) (silent []string) {
 
 // survey is a snapshot of the cluster's state, built by querying each node once.
 type survey struct {
-	healthcheck.Cluster
+	diagnosis.Model
 	endpoints       []Door // endpoints holds the nodes' admin endpoints, for further queries.
 	Statuses        map[int32]report.BrokerStatus
 	config          ClientConfig // config is the command's client configuration, or zero if the Conn has none.
@@ -94,7 +95,8 @@ type survey struct {
 // Members queries the status of all brokers and controllers, and returns a survey without partitions. `silent`
 // lists the addresses already known to be unresponsive.
 func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) *survey {
-	s := &survey{Cluster: healthcheck.Cluster{NoController: m.Controller < 0}}
+	s := &survey{}
+	s.NoController = m.Controller < 0
 	s.endpoints = WithUnlisted(a.listedEndpoints(ctx, adm, m.Brokers, silent))
 	a.markImpostors(ctx, s.endpoints, m)
 	answered := slices.ContainsFunc(s.endpoints, func(d Door) bool { return !errors.Is(d.err, healthcheck.ErrNoAnswer) })
@@ -110,7 +112,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 			continue // Unfenced brokers are added from the metadata below.
 		}
 		x := healthcheck.Broker{ID: kafka.BrokerID(b.NodeID), Fenced: true}
-		if said := BrokerOfStatus(s.Statuses[b.NodeID]); said.Has(finding.DiskHangs) {
+		if said := s.Statuses[b.NodeID].Model(); said.Has(finding.DiskHangs) {
 			x.Checks = said.Checks
 		}
 		if b.Host != "" {
@@ -157,7 +159,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 	if !s.Foreign && s.shouldRecheckVoters() && clock.Wait(ctx, a.Clock, electionSettleTime, nil) {
 		s.Controllers = a.voters(ctx, s.requestor(a.Client))
 	}
-	s.MarkStrandedVoters(s.eligibleNonVoters())
+	s.MarkStrandedVoters(s.EligibleNonVoters())
 	return s
 }
 
@@ -203,7 +205,7 @@ func (a *Conn) listedEndpoints(ctx context.Context, adm *kadm.Client, brokers ka
 // the node sent no report, if any.
 func (s *survey) brokerFromStatus(id int32, silent error) (x healthcheck.Broker) {
 	if status, ok := s.Statuses[id]; ok {
-		x = BrokerOfStatus(status)
+		x = status.Model()
 	} else if silent == nil && !s.Foreign {
 		silent = errors.New("it does not answer as a Holdfast broker does")
 	}
@@ -238,6 +240,13 @@ func (s *survey) addRegistrations() {
 			}
 		}
 	}
+}
+
+// AddServices adds the state of the mirrors, the backups and the producers to the model.
+func (s *survey) AddServices(ctx context.Context, a *Conn) {
+	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
+	defer cancel()
+	s.Services = report.ReadServices(ctx, a, s.Statuses)
 }
 
 // AdminEndpoints returns the admin endpoints of all nodes, for further queries.
@@ -303,34 +312,6 @@ func (s *survey) shouldRecheckVoters() bool {
 		b := s.member(x.ID)
 		return (!x.Up || x.Behind) && x.Address != "" && (b == nil || b.Counts())
 	})
-}
-
-// eligibleNonVoters counts the live nodes that could be controller voters but are not.
-func (s *survey) eligibleNonVoters() (idle int) {
-	neverVotes := map[kafka.BrokerID]bool{}
-	for _, status := range s.Statuses {
-		for _, m := range status.Members {
-			neverVotes[m.ID] = !m.MayVote
-		}
-	}
-	for _, b := range s.Brokers {
-		votes := slices.ContainsFunc(s.Controllers, func(x healthcheck.Controller) bool { return x.ID == b.ID })
-		if !b.Fenced && !votes && !neverVotes[b.ID] {
-			idle++
-		}
-	}
-	return idle
-}
-
-// BrokerOfStatus converts a broker's own status report into the form that the health check uses.
-func BrokerOfStatus(s report.BrokerStatus) healthcheck.Broker {
-	b := healthcheck.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters),
-		Facts: s.Printable()}
-	for _, c := range s.Findings() {
-		c.Text = display.Clean(c.Text)
-		b.Checks = append(b.Checks, c)
-	}
-	return b
 }
 
 // partitions converts the partitions in the metadata into the form that the health check uses, and fetches each

@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/cluster/healthcheck"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/units"
-	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )
 
@@ -57,10 +56,7 @@ func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*su
 	if s.Unsettled, err = s.readUnsettled(ctx); err != nil {
 		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+err.Error())
 	}
-	for _, p := range s.Unsettled.Listed {
-		s.Partitions = append(s.Partitions, healthcheck.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
-			Partition: p.Index}, Leader: p.Leader, Epoch: -1, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
-	}
+	s.Partitions = s.Unsettled.Model()
 	if n := s.Unsettled.Unlisted.Partitions; n > 0 {
 		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%s only counted", units.PluralAs(n,
 			"more partition lacks a leader or a replica, and is", "more partitions lack a leader or a replica, and are")))

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrorstatus"
 )
 
 const (

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"

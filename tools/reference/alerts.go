@@ -30,7 +30,7 @@ func writeAlerts(p *page) error {
 func listAlerts(p *page, rules string) error {
 	p.add("# Alerts")
 	p.add("These are the rules of [alerts.yml](../../%s), which [the guide](../guide/alerts.md) loads into Prometheus. "+
-		"An alert that stands for a [finding](findings.md) fires on the broker's own decision, so it agrees with `cluster health`. "+
+		"An alert that stands for a [finding](findings.md) fires on the decision of a broker or of the active controller, so it agrees with `cluster health`. "+
 		"The column *for* says how long the condition must last.", alertRules)
 	// The links in the comments are relative to the root of the repository.
 	rules = strings.NewReplacer("](docs/reference/", "](", "](docs/", "](../").Replace(rules)
@@ -43,6 +43,9 @@ func listAlerts(p *page, rules string) error {
 				delay = m[1]
 			}
 			rows = append(rows, []string{code(rule[3]), rule[1], delay, rule[2]})
+		}
+		if len(rows) == 0 { // The group has only recording rules.
+			continue
 		}
 		p.add("## Severity `%s`", group[2])
 		p.add("%s", group[1])

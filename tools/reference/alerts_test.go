@@ -3,13 +3,13 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/ops/archivestatus"
 )
 
 const (
@@ -24,37 +24,29 @@ func TestAlerts_NameMetricsThatExist(t *testing.T) {
 	check(t, err)
 	rules := read(t, alertRules)
 	expressions := found(`(?m)^ +expr: (.*)$`, rules)
-	if alerts := found(`- alert: (\w+)`, rules); len(expressions) == 0 || len(expressions) != len(alerts) {
+	recorded := found(`- record: (\S+)`, rules)
+	if alerts := found(`- (?:alert|record): (\w+)`, rules); len(expressions) == 0 || len(expressions) != len(alerts) {
 		t.Fatalf("%d expressions for %d alerts", len(expressions), len(alerts))
 	}
 	expressions = append(expressions, found("(?m)\\| `([^`]* > [^`]*)` \\|$", read(t, alertGuide))...)
 	expressions = append(expressions, foldedExpressions(read(t, alertRecipes))...)
 	for _, expression := range expressions {
 		// A word before a parenthesis is a function. "up" is Prometheus's own metric.
-		names := slices.DeleteFunc(found(`\b(up\b|[a-z]+_\w+\(?)`, expression), func(w string) bool { return strings.HasSuffix(w, "(") })
+		names := slices.DeleteFunc(found(`\b(up\b|job:[\w:]+|[a-z]+_\w+\(?)`, expression),
+			func(w string) bool { return strings.HasSuffix(w, "(") })
 		if len(names) == 0 {
 			t.Errorf("%s names no metric on its first line", expression)
 		}
 		for _, name := range names {
-			if name != "up" && served[name] == nil {
+			if name != "up" && served[name] == nil && !slices.Contains(recorded, name) {
 				t.Errorf("%s: no broker serves %s", expression, name)
 			}
 		}
 	}
 }
 
-// A finding that names a missing rule would raise no alert at all.
-func TestAlerts_CoverEveryFindingOfABroker(t *testing.T) {
-	rules := found(`- alert: (\w+)`, read(t, alertRules))
-	for k := range finding.Kinds {
-		if k.Alert != "" && !slices.Contains(rules, k.Alert) {
-			t.Errorf("%s names %s, which %s lacks", k, k.Alert, alertRules)
-		}
-	}
-}
-
-// decidedElsewhere has the rules that stand for a finding of a broker, but read a metric other than holdfast_findings,
-// mostly for its labels. The broker sets that metric from the same state as the finding.
+// decidedElsewhere has the rules that stand for a finding, but read another metric, for its labels or because they
+// must fire without a controller. The broker sets that metric from the same state as the finding.
 var decidedElsewhere = map[string]string{
 	"HoldfastRecordsLost": "holdfast_losses_unaccepted", "HoldfastTailSetAside": "holdfast_tails_unaccepted",
 	"HoldfastDiskFailed": "holdfast_storage_failed", "HoldfastDiskFull": "holdfast_storage_full",
@@ -65,9 +57,16 @@ var decidedElsewhere = map[string]string{
 	"HoldfastTransactionInDoubt": "holdfast_transactions_in_doubt", "HoldfastTransactionStuck": "holdfast_transactions_stuck",
 	"HoldfastTransactionLong": "holdfast_transactions_long", "HoldfastTransactionsRefused": "holdfast_transaction_coordinators_refusing",
 	"HoldfastRebalanceStorm": "holdfast_group_rebalance_storm", "HoldfastQueueStuck": "holdfast_queue_stuck_partitions",
+	"HoldfastBrokerDown": "up{", "HoldfastBrokerNotReady": "holdfast_ready", "HoldfastLinkBroken": "holdfast_broker_link_broken",
+	"HoldfastNoController":      "kafka_controller_kafkacontroller_activecontrollercount",
+	"HoldfastPartitionsOffline": "kafka_controller_kafkacontroller_offlinepartitionscount",
+	"HoldfastWritesRefused":     "kafka_server_replicamanager_underminisrpartitioncount",
+	"HoldfastEvictionStuck":     "holdfast_tier_stuck_partitions", "HoldfastEvictedReadsFail": "holdfast_tier_unreadable_partitions",
+	"HoldfastProducerDropsRecords": "holdfast_producer_dropped_records",
+	"HoldfastDiskFilling":          "holdfast_storage_free_bytes", // It fires at 85 %, and health warns at 90 %.
 }
 
-// ownThresholds has the rules that stand for no finding, and so decide by themselves.
+// ownThresholds has the rules that decide by themselves.
 var ownThresholds = []string{"HoldfastDiskSlow", "HoldfastDiskFilling", "HoldfastOpenFiles", "HoldfastQueueOld"}
 
 // ruleExpressions returns the expression of each alert rule, joined into one line.
@@ -80,15 +79,47 @@ func ruleExpressions(t *testing.T) map[string]string {
 	return all
 }
 
-func TestAlerts_FireOnWhatTheFindingsCodeHasDecided(t *testing.T) {
-	all := ruleExpressions(t)
-	for k := range finding.Kinds {
-		if k.Alert == "" {
-			continue
+// kindsNamedIn returns the codes of the kinds that the source files of some packages name.
+func kindsNamedIn(t *testing.T, packages ...string) map[string]bool {
+	source := func(pkg string) (text string) {
+		files, err := filepath.Glob(filepath.Join(root, "internal", pkg, "*.go"))
+		check(t, err)
+		for _, file := range files {
+			if !strings.HasSuffix(file, "_test.go") {
+				text += read(t, filepath.Join("internal", pkg, filepath.Base(file)))
+			}
 		}
-		metric := cmp.Or(decidedElsewhere[k.Alert], fmt.Sprintf("holdfast_findings{alert=%q}", k.Alert))
-		if !strings.Contains(all[k.Alert], metric) || slices.Contains(ownThresholds, k.Alert) {
-			t.Errorf("%s stands for %s, so it must fire on %s alone: %s", k.Alert, k, metric, all[k.Alert])
+		return text
+	}
+	codes, named := map[string]string{}, map[string]bool{}
+	for _, m := range regexp.MustCompile(`(\w+) = \w+\.declare\(Kind\{Code: "([a-z-]+)"`).FindAllStringSubmatch(source("cluster/finding"), -1) {
+		codes[m[1]] = m[2]
+	}
+	for _, pkg := range packages {
+		for _, name := range found(`\bfinding\.(\w+)`, source(pkg)) {
+			named[codes[name]] = true
+		}
+	}
+	return named
+}
+
+func TestAlerts_EveryWarningAndProblemHasOneOrAReason(t *testing.T) {
+	rules := ruleExpressions(t)
+	ofController := kindsNamedIn(t, "serving/diagnosis", "cluster/healthcheck", "copying/archivestatus", "copying/mirrorstatus")
+	for k := range finding.Kinds {
+		for _, s := range append([]finding.Severity{k.Severity}, k.Others...) {
+			rule := k.New("").As(s).Alert()
+			metric := fmt.Sprintf("holdfast_findings{alert=%q}", rule)
+			if k.Check == "" {
+				metric = fmt.Sprintf("job:holdfast_cluster_findings:max{alert=%q}", rule)
+			}
+			switch {
+			case s == finding.Passing, rule == "" && k.NoAlert != "":
+			case !strings.Contains(rules[rule], cmp.Or(decidedElsewhere[rule], metric)):
+				t.Errorf("%s (%s) needs a rule %q that fires on %s, or a reason in NoAlert", k, s, rule, metric)
+			case k.Check == "" && decidedElsewhere[rule] == "" && !ofController[k.Code] && k != finding.Unclassified:
+				t.Errorf("no broker decides %s, so its alert cannot fire: decide it in package diagnosis, or give a reason in NoAlert", k)
+			}
 		}
 	}
 }
@@ -101,9 +132,6 @@ func TestAlerts_RepeatNoThreshold(t *testing.T) {
 	}
 	for name, expression := range all {
 		allowed := []string{"> 0", "== 0", "== 1"}
-		if name == "HoldfastTieredPartitionLarge" { // the client decides this finding, so no metric has the result
-			allowed = []string{fmt.Sprint(">= ", archivestatus.FillWarning)}
-		}
 		for _, number := range found(`((?:[<>=]=?|[*/]) [0-9.]+)`, expression) {
 			if !slices.Contains(allowed, number) && !slices.Contains(ownThresholds, name) {
 				t.Errorf("%s has the threshold %q. Let the code of its finding decide, and fire on the result", name, number)

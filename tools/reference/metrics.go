@@ -72,6 +72,7 @@ func oneOfEverything() admin.View {
 	return admin.View{
 		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true, Tier: &archivecall.TieredPartition{}}},
 		Checks:       []finding.Finding{finding.InvalidSetting.New("retention.ms")},
+		Cluster:      admin.ClusterFindings{Findings: []finding.Finding{finding.MirrorPaused.New("paused").About("old")}},
 		Requests:     []admin.Requests{{API: "Produce"}},
 		Certificates: []admin.Certificate{{Listener: "SSL"}},
 		Members:      []report.Member{{ID: 2}},

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/units"

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"

@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/units"
 )

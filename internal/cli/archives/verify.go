@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"

@@ -34,8 +34,8 @@ func explainHang(ctx context.Context, a *App, cl *kgo.Client, closed error) erro
 	defer cancel()
 	var seen healthcheck.Cluster
 	for _, seed := range cl.SeedBrokers() {
-		if s, err := report.StatusRoute.Read(ctx, a.At(seed)); err == nil && ops.BrokerOfStatus(s).Has(finding.DiskHangs) {
-			seen.Brokers = append(seen.Brokers, ops.BrokerOfStatus(s))
+		if s, err := report.StatusRoute.Read(ctx, a.At(seed)); err == nil && s.Model().Has(finding.DiskHangs) {
+			seen.Brokers = append(seen.Brokers, s.Model())
 		}
 	}
 	if len(seen.Brokers) == 0 {

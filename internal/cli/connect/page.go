@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrorstatus"
 )
 
 // Page collects a command's text output for stdout.

@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/units"
 )
 

@@ -10,10 +10,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 )

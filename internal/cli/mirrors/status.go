@@ -13,10 +13,10 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/units"
 )

@@ -14,9 +14,9 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 const describeLong = `The fixes are settings of the producer's client library. Quotas that have throttled it in the last

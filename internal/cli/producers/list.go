@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 const listLong = `List the producers of the last day, and all that have errors: one row for each topic, user and client

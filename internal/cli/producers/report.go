@@ -5,8 +5,8 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // report is the cluster's report on its producers, with a suggested fix for each problem.

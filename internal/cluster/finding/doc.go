@@ -1,8 +1,8 @@
 // Package finding declares everything that health, the doctor and the status commands can report, each with a stable
 // code, a severity, a meaning and a remedy. The files table_*.go hold the declarations. The reference page, the codes
-// in JSON and the metric holdfast_findings come from them.
+// in JSON and the metrics of findings come from them.
 //
-// The package does no I/O, and decides nothing: packages healthcheck and risk evaluate the facts.
+// The package does no I/O, and decides nothing: packages diagnosis, healthcheck and risk evaluate the facts.
 //
 // # Invariants
 //

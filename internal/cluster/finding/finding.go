@@ -18,7 +18,8 @@ type Finding struct {
 	Partitions []kafka.PartitionIndex `json:"partitions,omitempty"`
 	Names      []string               `json:"names,omitzero"`
 	Restore    int64                  `json:"restore,omitzero"`
-	// Subject identifies what the finding is about. Health prints a kind once for each subject that brokers report.
+	// Subject identifies what the finding is about, such as a mirror link. Health prints a check of the brokers once for
+	// each subject.
 	Subject string `json:"subject,omitempty"`
 
 	Kind *Kind  `json:"code"`

@@ -26,9 +26,9 @@ type Kind struct {
 	IsClusterWide bool
 	// NamesClients keeps a warning out of /readyz, which needs no login.
 	NamesClients bool
-	// Alert names the rule in deploy/prometheus/alerts.yml that covers a broker's finding. Without one, the rule
-	// HoldfastFinding does.
-	Alert string
+	// Alert names the rule that covers the kind, if it has one of its own. NoAlert says why it raises none.
+	Alert   string
+	NoAlert Exemption
 	// Cause is the default of Finding.Cause, which version 0.4 reads in place of the code. A new kind needs one only if
 	// it has the severity NotReady, and other brokers must not rely on this one; see healthcheck.AvailabilityOf.
 	Cause string

@@ -1,10 +1,14 @@
 package finding
 
+import "cmp"
+
 // Section is a part of the table, and of the reference page.
 type Section struct {
 	Title string
 	Intro string // Intro is Markdown, and may be empty.
 	Kinds []*Kind
+
+	noAlert Exemption // noAlert applies to all kinds of the section.
 }
 
 var (
@@ -29,7 +33,7 @@ var (
 			"or directory that holds the [backups](../guide/backup.md). *Evicted* records of [tiered " +
 			"topics](../guide/tiering.md) exist only there. *Attached* records are read from a restore point without being " +
 			"copied to the disks."}
-	risks = &Section{Title: "Findings of the doctor",
+	risks = &Section{Title: "Findings of the doctor", noAlert: OfDoctor,
 		Intro: "The [doctor](../guide/health.md#which-failures-would-lose-data) reports these risks, and some of the findings " +
 			"above. It prints each fix with the real names. Here, `T` is a topic, `G` a group, and `D` a dead letter topic."}
 	advice = &Section{Title: "Advice",
@@ -54,6 +58,7 @@ func Kinds(yield func(*Kind) bool) {
 }
 
 func (s *Section) declare(k Kind) *Kind {
+	k.NoAlert = cmp.Or(k.NoAlert, s.noAlert)
 	s.Kinds = append(s.Kinds, &k)
 	return &k
 }

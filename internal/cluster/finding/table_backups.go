@@ -2,12 +2,12 @@ package finding
 
 // These kinds are in the section "Backups".
 var (
-	BackupStale = backups.declare(Kind{Code: "backup-stale", Severity: Problem,
+	BackupStale = backups.declare(Kind{Code: "backup-stale", Severity: Problem, Alert: "HoldfastBackupStale",
 		Cause: "stale", Lines: []string{"the newest complete restore point without known damage began ... ago",
 			"there is no complete restore point"},
 		Meaning: "Backups are late, or a large first one is still uploading.",
 		Remedy:  "`archive status` says why."})
-	BackupNotOwner = backups.declare(Kind{Code: "backup-not-owner", Severity: Problem, Others: []Severity{Warning},
+	BackupNotOwner = backups.declare(Kind{Code: "backup-not-owner", Severity: Problem, Others: []Severity{Warning}, NoAlert: Planned,
 		Cause: "not-owner", Lines: []string{"no backups go to archive ..."},
 		Meaning: "Only the cluster that [owns an archive](archive.md#ownership) may write to it. This one stopped after `cluster " +
 			"recover`, or because a copy of it or another cluster uses the archive.",
@@ -29,7 +29,7 @@ var (
 		Lines:   []string{"attached records may be unreadable"},
 		Meaning: "The controller cannot read their restore point.",
 		Remedy:  "[Fix the store](stores.md#when-the-store-fails)."})
-	TierAttached = backups.declare(Kind{Code: "tier-attached", Severity: Warning,
+	TierAttached = backups.declare(Kind{Code: "tier-attached", Severity: Warning, NoAlert: Planned,
 		Cause: "attached", Lines: []string{"... old records from an archive that this cluster does not own"},
 		Meaning: "After a restore or recovery, these partitions neither evict nor delete records.",
 		Remedy:  "If the cluster that owns the archive is gone for good, run `archive claim`."})
@@ -49,6 +49,7 @@ var (
 		Meaning: "The cluster has no archive.",
 		Remedy:  "Run `archive init`."})
 	BackupStoreFails = backups.declare(Kind{Code: "backup-store-fails", Severity: Warning, Others: []Severity{Passing},
+		Alert:   "HoldfastBackupStoreFails",
 		Lines:   []string{"cannot use the store (...)", "the controller cannot make restore points (...)"},
 		Meaning: "The store fails. Brokers report it after a minute, and keep retrying.",
 		Remedy:  "[Look up the cause](stores.md#when-the-store-fails)."})
@@ -62,6 +63,7 @@ var (
 		Remedy: "Remove [the rule](stores.md#lifecycle-rules-and-versioning), and run `archive verify`. This is a warning unless a " +
 			"topic is tiered, and clears in about a minute."})
 	TierEvictionStuck = backups.declare(Kind{Code: "tier-eviction-stuck", Severity: Warning, Others: []Severity{Problem},
+		Alert: "HoldfastEvictionStuck",
 		Cause: "eviction-stuck", Lines: []string{"eviction has been stuck"},
 		Meaning: "Tiered topics fill the disk. This is a warning unless it will be full within a day.",
 		Remedy:  "Repair [the cause](tiering.md#health-and-metrics) that the line gives."})
@@ -79,10 +81,11 @@ var (
 		Meaning: "Tiered topics fill the disks faster than they are evicted.",
 		Remedy:  "Check [the rate limits](tiering.md#upload-and-read-back-rates) and the store."})
 	TierUnreadable = backups.declare(Kind{Code: "tier-unreadable", Severity: Problem, Others: []Severity{Warning, CanLose},
+		Alert: "HoldfastEvictedReadsFail",
 		Cause: "tier-unreadable", Lines: []string{"readers of evicted records get errors"},
 		Meaning: "A download failed in the last 30 s. In the doctor, a lost object makes every tiered topic `can lose`.",
 		Remedy:  "Run `archive check`, and see [lost objects](tiering.md#lost-objects)."})
-	TierNearLimit = backups.declare(Kind{Code: "tier-near-limit", Severity: Warning,
+	TierNearLimit = backups.declare(Kind{Code: "tier-near-limit", Severity: Warning, Alert: "HoldfastTieredPartitionLarge",
 		Cause: "tier-near-limit", Lines: []string{"of the limit of a tiered partition"},
 		Meaning: "A partition is at 80 % of [the size at which eviction stops](tiering.md#when-records-may-leave-the-disks).",
 		Remedy:  "Lower the retention, or add partitions."})
@@ -106,11 +109,11 @@ var (
 		Cause: "evicted-lost", Lines: []string{"the store has lost the only copy of records", "the only copy of records cannot be read"},
 		Meaning: "Consumers wait at the named offsets.",
 		Remedy:  "[Put the object back, or drop its records](tiering.md#lost-objects)."})
-	BackupDamaged = backups.declare(Kind{Code: "backup-damaged", Severity: Warning,
+	BackupDamaged = backups.declare(Kind{Code: "backup-damaged", Severity: Warning, Alert: "HoldfastBackupDamaged",
 		Cause: "damaged", Lines: []string{"... not restore whole", "the archive is damaged"},
 		Meaning: "The brokers [upload the records again](archive.md#damage).",
 		Remedy:  "Put intact files back if you can, and find the cause."})
-	BackupUnverified = backups.declare(Kind{Code: "backup-unverified", Severity: Warning,
+	BackupUnverified = backups.declare(Kind{Code: "backup-unverified", Severity: Warning, Alert: "HoldfastBackupUnsound",
 		Cause: "unread", Lines: []string{"the newest verified restore point began ... ago", "no restore point is verified"},
 		Meaning: "Verification is behind.",
 		Remedy:  "Raise [its rate limit](archive.md#rate-limits-for-verification), or end a stuck restore."})
@@ -132,10 +135,13 @@ var (
 		Cause: "eviction-stuck", Lines: []string{"can fill the disks, because nothing is evicted"},
 		Meaning: "A tiered topic is [restored without eviction](tiering.md#copies-that-exceed-the-disks).",
 		Remedy:  "Repair the cause that the line gives."})
-	RestoreRunning = backups.declare(Kind{Code: "restore-running", Severity: Warning,
-		Cause: "restoring", Lines: []string{"has copied ... partitions", "waits in", "cannot end"},
+	RestoreRunning = backups.declare(Kind{Code: "restore-running", Severity: Warning, NoAlert: Planned,
+		Cause: "restoring", Lines: []string{"has copied ... partitions", "waits in"},
 		Meaning: "The topics accept no writes until the restore ends.",
 		Remedy:  "Watch `archive status`."})
+	RestoreWaits = backups.declare(Kind{Code: "restore-waits", Severity: Warning, Lines: []string{"waits in", "cannot end"},
+		Meaning: "A running restore does not advance, or cannot end.",
+		Remedy:  "Repair the cause that the line gives."})
 	RestoreInterrupted = backups.declare(Kind{Code: "restore-interrupted", Severity: Warning,
 		Cause: "interrupted", Lines: []string{"has not created all of its topics"},
 		Meaning: "The restore command may have ended early.",

@@ -2,12 +2,12 @@ package finding
 
 // These kinds are in the section "Brokers and listeners".
 var (
-	BrokerDown = brokers.declare(Kind{Code: "broker-down", Severity: Problem,
+	BrokerDown = brokers.declare(Kind{Code: "broker-down", Severity: Problem, Alert: "HoldfastBrokerDown",
 		Lines:   []string{"broker ... is down: nothing answers there", "it is fenced, and ... answers at its address"},
 		Meaning: "The broker is not running.",
 		Remedy: "Start it. If its disk is lost, [replace the disk](../guide/disks.md#replace-a-disk-or-a-machine) or [retire the " +
 			"broker](../guide/grow.md#retire-a-broker)."})
-	RackDown = brokers.declare(Kind{Code: "rack-down", Severity: Problem,
+	RackDown = brokers.declare(Kind{Code: "rack-down", Severity: Problem, Alert: "HoldfastBrokerDown",
 		Lines:   []string{"rack ... is down", "the brokers that are down are all in rack"},
 		Meaning: "Several brokers of one rack are unavailable, so they probably share a cause.",
 		Remedy:  "Check the rack's power and network before you replace a broker."})
@@ -17,11 +17,11 @@ var (
 	RackStopsWrites = brokers.declare(Kind{Code: "rack-stops-writes", Severity: Warning, Check: "racks", IsClusterWide: true,
 		Meaning: "One rack's failure would stop writes that [a better layout](../guide/zones.md#if-health-warns) would keep going.",
 		Remedy:  "Run the printed command: `cluster balance` for replicas, or `cluster controllers --set` for votes."})
-	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem,
+	BrokerFenced = brokers.declare(Kind{Code: "broker-fenced", Severity: Problem, Alert: "HoldfastBrokerNotReady",
 		Lines:   []string{"broker ... is running, but fenced", "is fenced and has not answered"},
 		Meaning: "This is normal during a start. If it lasts, the disk hangs, or the controller is unreachable.",
 		Remedy:  "Read `/readyz` and the log, then restart the broker."})
-	BrokerUnresponsive = brokers.declare(Kind{Code: "broker-unresponsive", Severity: Problem,
+	BrokerUnresponsive = brokers.declare(Kind{Code: "broker-unresponsive", Severity: Problem, Alert: "HoldfastBrokerDown",
 		Lines:   []string{"accepts connections but does not answer"},
 		Meaning: "The machine or disk hangs, or a balancer hides a dead broker.",
 		Remedy:  "If `/readyz` does not answer either, restart the broker."})
@@ -33,28 +33,28 @@ var (
 		Check: "connections", Alert: "HoldfastManyConnections",
 		Meaning: "80 % of `max.connections` or `max.connections.per.ip` is in use.",
 		Remedy:  "Run `cluster connections`."})
-	ClientRefused = brokers.declare(Kind{Code: "client-refused", Severity: Problem,
+	ClientRefused = brokers.declare(Kind{Code: "client-refused", Severity: Problem, NoAlert: SeenByClients,
 		Lines:   []string{"answers the other brokers, but not this client"},
 		Meaning: "The broker refuses this client.",
 		Remedy:  "Check `max.connections.per.ip`, the quota `connection_creation_rate`, and any proxy."})
-	AddressUnreachable = brokers.declare(Kind{Code: "address-unreachable", Severity: Problem,
+	AddressUnreachable = brokers.declare(Kind{Code: "address-unreachable", Severity: Problem, NoAlert: SeenByClients,
 		Lines:   []string{"broker ... tells clients to connect to ..., but nothing answers there"},
 		Meaning: "Clients cannot reach the broker.",
 		Remedy:  "Correct `advertised.listeners`, and restart the broker."})
-	NameUnresolved = brokers.declare(Kind{Code: "name-unresolved", Severity: Problem,
+	NameUnresolved = brokers.declare(Kind{Code: "name-unresolved", Severity: Problem, NoAlert: SeenByClients,
 		Lines: []string{"broker ... tells clients to connect to ..., but the DNS lookup of that name fails here",
 			"is fenced, and the DNS lookup"},
 		Meaning: "Clients on the command's machine cannot open new connections to the broker.",
 		Remedy:  "Repair the DNS. If the name is wrong, correct `advertised.listeners`."})
-	AddressTaken = brokers.declare(Kind{Code: "address-taken", Severity: Problem,
+	AddressTaken = brokers.declare(Kind{Code: "address-taken", Severity: Problem, NoAlert: SeenByClients,
 		Lines:   []string{"broker ... tells clients to connect to ..., but ... answers there"},
 		Meaning: "Clients reach the wrong server.",
 		Remedy:  "Give each broker its own advertised address, or correct the port mapping."})
-	BootstrapUnreachable = brokers.declare(Kind{Code: "bootstrap-unreachable", Severity: Problem,
+	BootstrapUnreachable = brokers.declare(Kind{Code: "bootstrap-unreachable", Severity: Problem, NoAlert: SeenByClients,
 		Lines:   []string{"although all brokers are up"},
 		Meaning: "A bootstrap address leads to no broker.",
 		Remedy:  "Restore its listener, or correct the clients' addresses."})
-	ListenerMissing = brokers.declare(Kind{Code: "listener-missing", Severity: Problem,
+	ListenerMissing = brokers.declare(Kind{Code: "listener-missing", Severity: Problem, NoAlert: SeenByClients,
 		Lines:   []string{"does not have the listener that this command uses"},
 		Meaning: "Clients of this listener cannot reach the broker.",
 		Remedy:  "Add it to `listeners` and restart the broker, or check through another listener."})
@@ -66,6 +66,7 @@ var (
 		Meaning: "Something could not be checked.",
 		Remedy:  "Try again, then check the addresses that you gave, and the broker's log and network."})
 	ForeignBrokers = brokers.declare(Kind{Code: "foreign-brokers", Severity: Warning, Lines: []string{"these brokers are not Holdfast's"},
+		NoAlert: SeenByClients,
 		Meaning: "Only the partitions were checked.",
 		Remedy:  "Use that software's own tools."})
 	NotServing = brokers.declare(Kind{Code: "not-serving", Severity: NotReady, Check: "serving", Cause: "not-serving",
@@ -88,6 +89,7 @@ var (
 // These kinds are in the section "Controllers and the cluster".
 var (
 	ControllerDown = controllers.declare(Kind{Code: "controller-down", Severity: Problem, Lines: []string{"controller ... is down"},
+		Alert:   "HoldfastBrokerDown",
 		Meaning: "A voter is missing.",
 		Remedy:  "Start it, or run `cluster unregister`. After five minutes, another broker takes its vote."})
 	NotStoppable = controllers.declare(Kind{Code: "not-stoppable", Severity: Problem,
@@ -95,6 +97,7 @@ var (
 		Meaning: "Stopping a broker now could stop writes.",
 		Remedy:  "Stop no broker until the quorum has caught up. `cluster controllers` shows who is behind."})
 	NoController = controllers.declare(Kind{Code: "no-controller", Severity: Problem, Lines: []string{"no controller is known"},
+		Alert:   "HoldfastNoController",
 		Meaning: "Topics and leaders cannot change.",
 		Remedy:  "Start a majority of the controllers, or [recover the cluster](../guide/recover.md#recover-from-a-lost-majority)."})
 	NotAdmitted = controllers.declare(Kind{Code: "not-admitted", Severity: NotReady, Check: "admitted", Cause: "not-admitted",
@@ -121,10 +124,11 @@ var (
 // These kinds are in the section "The network between brokers".
 var (
 	BrokenLink = network.declare(Kind{Code: "broken-link", Severity: Problem, Others: []Severity{CanStop, Stopped},
+		Alert:   "HoldfastLinkBroken",
 		Lines:   []string{"the link between ... is broken"},
 		Meaning: "Two brokers cannot reach each other.",
 		Remedy:  "[Repair the link](../guide/disks.md#repair-a-broken-link), and stop no other broker."})
-	StaleDNS = network.declare(Kind{Code: "stale-dns", Severity: Problem,
+	StaleDNS = network.declare(Kind{Code: "stale-dns", Severity: Problem, Alert: "HoldfastBrokerNotReady",
 		Lines:   []string{"has recently connected to ..., which cannot connect to it"},
 		Meaning: "It has a new address.",
 		Remedy:  "[Wait for the DNS](../guide/disks.md#a-broker-has-a-new-address)."})
@@ -197,7 +201,7 @@ var (
 
 // These kinds are in the section "Upgrades".
 var (
-	UpgradeUnfinished = upgrades.declare(Kind{Code: "upgrade-unfinished", Severity: Warning,
+	UpgradeUnfinished = upgrades.declare(Kind{Code: "upgrade-unfinished", Severity: Warning, NoAlert: Planned,
 		Lines:   []string{"feature level ... waits to be finalised", "an upgrade is not finished"},
 		Meaning: "New features are not enabled yet.",
 		Remedy:  "[Finish the upgrade](../guide/upgrade.md#upgrade-to-a-new-version), or roll back."})

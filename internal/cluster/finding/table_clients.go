@@ -29,19 +29,22 @@ var (
 		Meaning: "Producer state uses over half of `producer.state.max.bytes`. This is a warning until new producers must wait.",
 		Remedy:  "[Find the application](../guide/sizing.md#producers)."})
 	DroppedRecords = clients.declare(Kind{Code: "dropped-records", Severity: Warning, Harm: RefusedRequests, Others: []Severity{Passing},
+		Alert:   "HoldfastProducerDropsRecords",
 		Lines:   []string{"dropped records: ..."},
 		Meaning: "Records sent with `acks=0` were rejected, and are lost.",
 		Remedy:  "[Fix the producer](../guide/producers.md), and run `producer accept`."})
 	FailedSends = clients.declare(Kind{Code: "failed-sends", Severity: Warning, Others: []Severity{Passing},
+		Alert: "HoldfastProducerDropsRecords",
 		Lines: []string{"failed sends: ..."},
 		Meaning: "Sends failed, or a producer has tried to [commit what an operator had " +
 			"aborted](../guide/producers.md#a-commit-after-an-operators-abort). The application may have repeated them, so check " +
 			"before you resend. Other errors in transactions, and errors of unauthorised users, are only advice.",
 		Remedy: "[Fix the producer](../guide/producers.md), and run `producer accept`."})
 	ProducersUnlisted = clients.declare(Kind{Code: "producers-unlisted", Severity: Warning, Lines: []string{"producer errors: ..."},
+		NoAlert: Provokable,
 		Meaning: "The list of producers is incomplete: over ten have errors, or a broker has not reported.",
 		Remedy:  "Run `producer list --errors`."})
-	MissingTopic = clients.declare(Kind{Code: "missing-topic", Severity: Warning, Harm: RefusedRequests,
+	MissingTopic = clients.declare(Kind{Code: "missing-topic", Severity: Warning, Harm: RefusedRequests, NoAlert: Provokable,
 		Lines: []string{"missing topic: ..."},
 		Meaning: "A client [asks for a topic that does not " +
 			"exist](../guide/producers.md#a-client-asks-for-a-topic-that-does-not-exist).",

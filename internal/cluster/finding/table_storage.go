@@ -26,6 +26,7 @@ var (
 		Meaning: "The broker takes no writes.",
 		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
 	DiskNearlyFull = disks.declare(Kind{Code: "disk-nearly-full", Severity: Warning, Lines: []string{"the disk of broker ... is ... full"},
+		Alert:   "HoldfastDiskFilling",
 		Meaning: "The disk is 90 % full, and its topics take more than is free.",
 		Remedy:  "[Free disk space](../guide/disks.md#free-disk-space)."})
 	FilesDeleted = disks.declare(Kind{Code: "files-deleted", Severity: Warning, Check: "deleted files",
@@ -56,10 +57,11 @@ var (
 // These kinds are in the section "Partitions and replicas".
 var (
 	NoLeader = partitions.declare(Kind{Code: "no-leader", Severity: Problem, Lines: []string{"no leader, writes and reads wait"},
+		Alert:   "HoldfastPartitionsOffline",
 		Meaning: "The partitions are offline.",
 		Remedy: "Start the partitions' brokers, each with its own data directory. " +
 			"`topic recover TOPIC -p N` lists those that had every record."})
-	UnderMinISR = partitions.declare(Kind{Code: "under-min-isr", Severity: Problem,
+	UnderMinISR = partitions.declare(Kind{Code: "under-min-isr", Severity: Problem, Alert: "HoldfastWritesRefused",
 		Lines:   []string{"writes are refused: ... in sync"},
 		Meaning: "The ISR is below `min.insync.replicas`.",
 		Remedy:  "Start the brokers that are down, or repair the network."})
@@ -67,11 +69,12 @@ var (
 		Lines:   []string{"writes are refused: the leader cannot store records", "the leader is unresponsive"},
 		Meaning: "Its disk is full, has failed or hangs, or the broker does not answer.",
 		Remedy:  "See the line about that broker."})
-	LeaderIsolated = partitions.declare(Kind{Code: "leader-isolated", Severity: Problem,
+	LeaderIsolated = partitions.declare(Kind{Code: "leader-isolated", Severity: Problem, Alert: "HoldfastBrokerNotReady",
 		Lines:   []string{"writes are refused: the leader has no contact with the controller"},
 		Meaning: "Another leader may have been elected.",
 		Remedy:  "Start a majority of the controllers, or [recover the cluster](../guide/recover.md#recover-from-a-lost-majority)."})
 	OutOfSync = partitions.declare(Kind{Code: "out-of-sync", Severity: Problem, Others: []Severity{CanStop, Stopped, CanLose},
+		Alert:   "HoldfastUnderReplicated",
 		Lines:   []string{"a replica is not in sync; writes go on"},
 		Meaning: "A replica is down, behind, diverged, or on a full or failed disk.",
 		Remedy: "Start its broker or free the disk, and stop no other broker. `topic describe` shows each replica's state. A diverged " +

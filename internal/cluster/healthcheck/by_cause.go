@@ -12,6 +12,8 @@ import (
 type Line struct {
 	Text    string
 	Effects []string
+	// Remedy is set only for the first cause of ByCause, with which an operator should begin.
+	Remedy string
 }
 
 // attribution records what ByCause needs to know about the messages.
@@ -89,7 +91,12 @@ func (h *Health) ByCause() []Line {
 			effects[h.causes.outages[id]] = append(effects[h.causes.outages[id]], s.text)
 		}
 	}
-	return h.mergeBrokers(causes, effects)
+	lines := h.mergeBrokers(causes, effects)
+	first := slices.IndexFunc(h.Findings, func(f finding.Finding) bool { return f.Severity.IsUnhealthy() })
+	if first >= 0 && h.Findings[first].Fix == "" { // Otherwise the text ends with the fix.
+		lines[0].Remedy = h.Findings[first].Kind.PlainRemedy()
+	}
+	return lines
 }
 
 // WarningsByCause returns the warnings, with one line for all brokers that report the same text.

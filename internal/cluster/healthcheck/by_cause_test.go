@@ -21,7 +21,7 @@ func TestByCause_AnOutageTakesOneLine_AndIsNotBlamedForOtherProblems(t *testing.
 	}
 	h := c.Health()
 	want := []healthcheck.Line{
-		{Text: "broker 3 (b:3) is down: nothing answers there", Effects: []string{
+		{Text: "broker 3 (b:3) is down: nothing answers there", Remedy: finding.BrokerDown.PlainRemedy(), Effects: []string{
 			"2 partitions of 2 topics (a, b): a replica is not in sync; writes go on",
 			"topic d, partition 0: no leader, writes and reads wait"}},
 		// Broker 2 is up, so the outage of broker 3 does not explain this problem.

@@ -21,6 +21,8 @@ type Health struct {
 	Leaderless, Refusing, UnderReplicated int
 	// Unknown counts the partitions whose leader could not be asked, although it may be running.
 	Unknown int
+	// IsServing is true if Evaluate has found no problem. Findings that are added later do not change it.
+	IsServing bool
 
 	members map[kafka.BrokerID]Broker
 	// absent lists all brokers that cannot store records.
@@ -73,6 +75,7 @@ func (c *Cluster) Evaluate() Health {
 	case h.IsHealthy():
 		h.checkStoppable(c)
 	}
+	h.IsServing = h.IsHealthy()
 	return h
 }
 
@@ -90,17 +93,22 @@ func (h *Health) checkStoppable(c *Cluster) {
 	}
 }
 
-// Health checks the brokers, the links between them, the controllers, and then each topic.
+// Health lists causes before their effects: the brokers that are out or cannot write, the links between brokers, the
+// controllers, the brokers' other checks, and then each topic.
 func (c *Cluster) Health() (h Health) {
 	h.absent = AbsentOf(c.Brokers)
 	h.collectImpaired(c.Brokers)
 	h.racks(c.Brokers)
 	for _, b := range c.Brokers {
 		h.broker(b, c)
+		h.checks(b, true)
 	}
 	h.links(c)
-	h.accessSettings(c.Brokers)
 	h.controllers(c)
+	for _, b := range c.Brokers {
+		h.checks(b, false)
+	}
+	h.accessSettings(c.Brokers)
 	for rest := c.Partitions; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p Partition) bool { return p.Topic != rest[0].Topic })
 		if n < 0 {
@@ -137,8 +145,14 @@ func (h *Health) broker(b Broker, all *Cluster) {
 			"broker %d does not have the listener that this command uses, so clients of this port cannot reach the "+
 				"partitions that it leads. If the listener is being closed, ask at another one (-b, HOLDFAST_BROKERS)", b.ID)
 	}
+}
+
+// checks adds either the findings by which a broker says that it cannot write, or its other findings.
+func (h *Health) checks(b Broker, unwritable bool) {
 	for _, c := range b.Checks {
-		h.check(b, c)
+		if (kindEffects[c.Kind].availability == Unwritable) == unwritable {
+			h.check(b, c)
+		}
 	}
 }
 

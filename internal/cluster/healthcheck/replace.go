@@ -43,6 +43,16 @@ func (c *Cluster) CanReplace(id kafka.BrokerID) (v Replacement) {
 	return v
 }
 
+// EligibleNonVoters counts the live members that could be voters but are not.
+func (c *Cluster) EligibleNonVoters() (idle int) {
+	for _, b := range c.Brokers {
+		if !b.Fenced && !b.NeverVotes && !slices.ContainsFunc(c.Controllers, func(x Controller) bool { return x.ID == b.ID }) {
+			idle++
+		}
+	}
+	return idle
+}
+
 // MarkStrandedVoters sets Controller.Stranded on voters that were removed from the cluster and whose vote no other
 // member can take over. `idle` is the number of live members that could vote but do not. With five or more voters,
 // the voter set shrinks by two instead, so none is stranded.

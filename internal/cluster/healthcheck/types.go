@@ -86,6 +86,9 @@ func (b Broker) name() string {
 // ErrNoAnswer means that a broker may accept connections but does not reply to requests.
 var ErrNoAnswer = errors.New("it does not answer")
 
+// ControllerLagMax is how many metadata entries a voter may lag and still count as caught up.
+const ControllerLagMax = 100
+
 // Controller describes a voter of the metadata quorum.
 type Controller struct {
 	ID      kafka.BrokerID

@@ -218,31 +218,30 @@ func (a *assessment) outOfSyncFix(partitions []Partition) (why, advice string, c
 		}
 	}
 	down, behind = sorted(down), sorted(behind)
-	const seeElection = "see what the election waits for"
-	showHealth := []string{shell.Holdfast("cluster health").String()}
 	lacksLeader := slices.ContainsFunc(partitions, func(p Partition) bool { return p.Leader == kafka.NoBroker })
-	if len(down)+len(diverged) == 0 && lacksLeader {
-		return "there is no leader, although the brokers of all replicas run", seeElection, showHealth
-	}
+	commands = []string{shell.Holdfast("cluster health").String()}
 	if len(diverged) == 0 {
 		why, advice = a.explainOutOfSync(partitions, down, behind)
-		if lacksLeader {
-			return why, advice + "; " + seeElection, showHealth
+	} else {
+		why, advice = ExplainDiverged(diverged)
+		if len(behind) > 0 {
+			why = brokersAre(behind, "not in sync") + "; " + why
 		}
-		return why, advice, []string{awaitHealth}
+		if len(down) > 0 {
+			whyDown, restart := a.members.whyDown(down)
+			why, advice = whyDown+"; "+why, restart+"; "+advice
+		}
 	}
-	why, advice = ExplainDiverged(diverged)
-	if len(behind) > 0 {
-		why = brokersAre(behind, "not in sync") + "; " + why
-	}
-	if len(down) > 0 {
-		whyDown, restart := a.members.whyDown(down)
-		why, advice = whyDown+"; "+why, restart+"; "+advice
-	}
-	if lacksLeader {
+	const seeElection = "see what the election waits for"
+	switch {
+	case lacksLeader && len(down)+len(diverged) == 0:
+		why, advice = "there is no leader, although the brokers of all replicas run", seeElection
+	case lacksLeader:
 		advice += "; " + seeElection
+	case len(diverged) == 0:
+		commands = []string{awaitHealth}
 	}
-	return why, advice, showHealth
+	return why, advice, commands
 }
 
 // explainOutOfSync returns an explanation of why the brokers `down` and `behind` are missing from the partitions' ISRs,

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/report"
 )

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/serving/report"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/console"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"

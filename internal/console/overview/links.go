@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/serving/report"
 )
 

@@ -43,6 +43,7 @@ type margin struct {
 type riskLine struct {
 	finding.Finding
 	Tone   string
+	IsOpen bool // IsOpen is true for the first urgent finding, whose fix shows without a click.
 	Topics []string
 	// Count is the number of topics that the finding affects. Others is how many of those are not listed in Topics.
 	Count, Others int
@@ -107,7 +108,7 @@ func summariseRisks(report risk.Report) riskSummary {
 		f := riskLine{Finding: s.Finding, Tone: "warn", Topics: first(s.Topics, topicsShown), Count: len(s.Topics)}
 		f.Others = f.Count - len(f.Topics)
 		if s.Severity >= finding.Stopped {
-			f.Tone = "bad"
+			f.Tone, f.IsOpen = "bad", len(v.Urgent) == 0
 			v.Urgent = append(v.Urgent, f)
 		} else {
 			v.Risks = append(v.Risks, f)

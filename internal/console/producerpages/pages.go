@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/security/access"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 	"holdfast/internal/serving/report"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // Throttled holds the clients that quotas have throttled within the time drop.ThrottledFor.

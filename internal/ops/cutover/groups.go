@@ -10,9 +10,9 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"

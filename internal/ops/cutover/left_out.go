@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/platform/units"
 )
 

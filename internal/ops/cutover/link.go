@@ -13,10 +13,10 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 )

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 )

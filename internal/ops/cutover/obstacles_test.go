@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/copying/resume"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/report"
 )

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/copying/archivestatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 )
@@ -45,10 +47,9 @@ func survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string,
 		addProducers(ctx, a, &facts, topics, s.HasDropEvidence())
 		addTiers(&facts, ops.TieredTopics(ctx, a))
 	}
-	links, err := s.Mirrors(ctx, a)
-	addMirrors(&facts, links, err)
-	problems, err := s.Backups(ctx, a)
-	addBackups(&facts, problems, err)
+	s.AddServices(ctx, a)
+	addMirrors(&facts, mirrorstatus.All(s.Mirrors), s.MirrorsErr)
+	addBackups(&facts, archivestatus.Findings(s.Archive), s.ArchiveErr)
 	if withGroups {
 		addReaders(ctx, a, &facts, false)
 	}

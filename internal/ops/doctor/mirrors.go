@@ -6,8 +6,8 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/mirrorstatus"
 )
 
 // mirrorFindings maps the causes of mirror link problems to findings. Any other cause means that the mirror lags

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 )
 
 func TestMirrors_EachUntieredTopicGetsItsCommand(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // producersShown limits how many producers with errors get their own finding in one topic.

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/storage/objects"
 )
 

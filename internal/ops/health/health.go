@@ -12,7 +12,6 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/serving/drop"
 )
 
 // Health is the result of a cluster health check.
@@ -81,8 +80,12 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	if err != nil {
 		return Health{}, err
 	}
-	v := s.Evaluate()
-	if v.IsHealthy() { // Otherwise, a broker that is down is already reported.
+	s.AddServices(ctx, a)
+	v := s.Diagnose()
+	// A new leader or controller may give a missing answer on a retry, but a broker that is down does not.
+	isUnanswered := s.ArchiveErr != nil ||
+		slices.ContainsFunc(v.Findings, func(f finding.Finding) bool { return f.Kind == finding.MirrorUnanswered })
+	if v.IsServing { // Otherwise, a broker that is down is already reported.
 		for _, address := range s.StillUnresponsive() {
 			v.Findings = append(v.Findings,
 				finding.BootstrapUnreachable.New("nothing answers at "+display.Clean(address)+
@@ -90,16 +93,8 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 					"address are cut off"))
 		}
 	}
-	ofLinks, linksMayPass := mirrorReasons(s.Mirrors(ctx, a))
-	linksMayPass = linksMayPass && v.IsHealthy() // Do not recheck if a broker is down, because it will not respond next time either.
-	ofArchive, archiveMayPass := backupReasons(s.Backups(ctx, a))
-	archiveMayPass = archiveMayPass && v.IsHealthy()
-	v.Findings = slices.Concat(v.Findings, ofLinks, ofArchive)
 	nameLargestSubjects(ctx, a, v.Findings)
 	v.Findings = append(v.Findings, nearlyFullDisks(ctx, a, adm, s.Brokers, m.Topics)...)
-	if s.HasDropEvidence() {
-		v.Findings = append(v.Findings, producerWarnings(ops.ProducersWithTimeout(ctx, a, drop.Filter{}))...)
-	}
 	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal
 	for _, t := range m.Topics {
 		if t.IsInternal {
@@ -110,7 +105,7 @@ func CheckOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing, Unasked: v.Unknown,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
-		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || linksMayPass || archiveMayPass ||
+		mayBeTransient: v.Refusing > 0 || s.HasNewBroker() || s.ReplicasChanged || isUnanswered && v.IsServing ||
 			slices.ContainsFunc(s.Partitions, func(p healthcheck.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}
 	h.SetFindings(v)

@@ -10,10 +10,10 @@ import (
 
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // FindHistory does what FindMissed does, and also sets History. History stays nil if the coordinator keeps none, as

@@ -9,10 +9,10 @@ import (
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // FindRefused sets Refused to what the coordinators cannot know: the consumers that other brokers refuse, or that never

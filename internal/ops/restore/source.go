@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/archivestatus"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"

@@ -76,8 +76,8 @@ func (e UnknownRouteError) Error() string { return string(e) }
 // Unwrap returns the error code of the response.
 func (UnknownRouteError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 
-// Get returns the response body of a GET request for the route, which may include a query.
-func (r *Reports) Get(ctx context.Context, route string) ([]byte, error) {
+// FetchReport implements report.Source. The route may include a query.
+func (r *Reports) FetchReport(ctx context.Context, route string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, route, nil)
 	if err != nil {
 		return nil, fmt.Errorf("read the route: %w", err)

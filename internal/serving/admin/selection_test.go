@@ -32,12 +32,12 @@ func TestSelection_NeverTakesTheWholeView(t *testing.T) {
 	}})
 	want := report.Selection{Topic: "a&b", From: 50, Count: 25}
 	for _, route := range []string{report.PartitionsRoute.Path, report.WeakAcksRoute.Path} {
-		if _, err := reports.Get(t.Context(), route+want.Query()); err != nil {
+		if _, err := reports.FetchReport(t.Context(), route+want.Query()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, query := range []string{"?topic=t&from=-1", "?topic=t&count=x", "?topic=t&from=2147483648", "?topic=t&count=", "?from=1"} {
-		if _, err := reports.Get(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
+		if _, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
 			t.Errorf("%s: %v, want status 400", query, err)
 		}
 	}
@@ -55,14 +55,14 @@ func TestTopicsQuery_SelectsFewTopicsAndElseAll(t *testing.T) {
 		{nil, []string{"all"}}, {many, []string{"all"}}, {long, []string{"all"}},
 	} {
 		var said report.WeakAckStatus
-		body, err := reports.Get(t.Context(), report.WeakAcksRoute.Path+report.TopicsQuery(c.topics))
+		body, err := reports.FetchReport(t.Context(), report.WeakAcksRoute.Path+report.TopicsQuery(c.topics))
 		if err != nil || json.Unmarshal(body, &said) != nil ||
 			!slices.EqualFunc(said.Clients, c.want, func(w report.WeakClient, topic string) bool { return w.Topic == topic }) {
 			t.Errorf("%d topics: %s, %v, want %v", len(c.topics), body, err, c.want)
 		}
 	}
 	for _, query := range []string{"?topics=a&topic=b", "?topics=a&from=1", "?topics=" + strings.Join(many, ",")} {
-		if _, err := reports.Get(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
+		if _, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
 			t.Errorf("%s: %v, want status 400", query, err)
 		}
 	}
@@ -84,7 +84,7 @@ func TestReports_ThatNeedNoPartitionLookAtNone(t *testing.T) {
 		report.LossesRoute.Path:       `"metadata_offset":9`,
 		report.TransactionsRoute.Path: `{"broker":3`,
 	} {
-		if got, err := reports.Get(t.Context(), route); err != nil || !strings.Contains(string(got), want) {
+		if got, err := reports.FetchReport(t.Context(), route); err != nil || !strings.Contains(string(got), want) {
 			t.Errorf("%s: %s, %v; want %s", route, got, err, want)
 		}
 	}

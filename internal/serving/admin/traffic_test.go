@@ -16,7 +16,7 @@ func TestTraffic_KeepsTenMinutes_ForThoseWhoAsk(t *testing.T) {
 	}
 	reports := NewReports(Options{Traffic: func() report.Traffic { return now }, TrafficLog: &log})
 	get := func(route string) (got report.Traffic) {
-		body, err := reports.Get(t.Context(), route)
+		body, err := reports.FetchReport(t.Context(), route)
 		if err != nil || json.Unmarshal(body, &got) != nil {
 			t.Fatalf("%s: %v, %s", route, err, body)
 		}

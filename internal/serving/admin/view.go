@@ -21,6 +21,7 @@ type View struct {
 	Facts      brokerfacts.Facts // The status report adds Disk, from Storage.
 	Started    time.Time
 	Checks     []finding.Finding
+	Cluster    ClusterFindings
 	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
 	Topics     int
 	Brokers    int

@@ -10,6 +10,7 @@
 //
 //	routes.go        each route with its type
 //	read.go          reading a route
+//	model.go         from reports to the model of the cluster
 //	selection.go     queries for some topics or partitions
 //	status.go        a broker's status
 //	check_status.go  the findings in that status, also those of other versions

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"

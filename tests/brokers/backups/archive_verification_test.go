@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/brokertest"

@@ -13,9 +13,9 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/archivestatus"
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/archivestatus"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorsource"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/copying/resume"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/failback"
 	"holdfast/internal/copying/mirrorsource"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/tests/harness/brokertest"

@@ -11,8 +11,8 @@ import (
 
 	"holdfast/internal/cluster/finding"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/platform/vnet"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"

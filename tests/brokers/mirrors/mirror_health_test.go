@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
-	"holdfast/internal/ops/mirrorstatus"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/mirrorstatus"
 	"holdfast/internal/ops/cutover"
-	"holdfast/internal/ops/mirrorstatus"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/tests/harness/brokertest"
 	"holdfast/tests/harness/fixture"

@@ -72,7 +72,7 @@ var fixes = map[mirrorsource.Cause]string{
 	LateWrites:     saveLate,
 	SkippedRecords: "Tell those who read these topics here. " + acceptThem,
 	UncheckedRecords: "The mirror keeps these records, and deletes nothing behind them. Save what you need with `holdfast consume`. " +
-		acceptThem,
+		acceptThem + ", and lets the mirror delete these records",
 	Uncompared: "Keep the link until this has passed. Start the brokers that are down, here and at the source",
 	Held:       "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
 }

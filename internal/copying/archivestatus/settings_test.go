@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/archivestatus"
+	"holdfast/internal/copying/archivestatus"
 )
 
 // Simulates backups for three times the history period: the number of restore points must stay below the

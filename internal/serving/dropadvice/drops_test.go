@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 func producer(user kafka.Principal, id string, all ...drop.Evidence) drop.Producer {

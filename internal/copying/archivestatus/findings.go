@@ -1,6 +1,5 @@
 // Package archivestatus turns the status of a cluster's backups and restores into findings: what is wrong, and how
-// to fix it. Cluster health, the doctor command, the console and the archive commands all use these findings. The
-// package is pure: it does no I/O.
+// to fix it. The controller, health, the doctor and the archive commands all use these findings. The package is pure.
 package archivestatus
 
 import (
@@ -196,11 +195,17 @@ func restoreFinding(r archivecall.RestoreStatus) finding.Finding {
 			Text: name + " cannot read its point: " + r.Stalled.Text,
 			Fix:  "Put the object back, and it goes on. " + giveUp})
 	case r.Stalled != nil:
-		return finding.RestoreRunning.With(finding.Finding{Cause: string(r.Stalled.Cause), Text: name + " cannot end: " + r.Stalled.Text,
+		return finding.RestoreWaits.With(finding.Finding{Cause: string(r.Stalled.Cause), Text: name + " cannot end: " + r.Stalled.Text,
 			Fix: Fix(r.Stalled.Cause)})
 	case len(r.Problems) > 0:
-		return finding.RestoreRunning.With(finding.Finding{Cause: string(r.Problems[0].Cause), Fix: Fix(r.Problems[0].Cause),
-			Text: name + " waits in " + partitionsText(r.Problems, len(r.Problems))})
+		kind := finding.RestoreRunning // A restore of tiered topics waits for eviction as planned.
+		at := slices.IndexFunc(r.Problems, func(n archivecall.PartitionError) bool { return n.Cause != archivecall.AwaitsEviction })
+		if at >= 0 {
+			kind = finding.RestoreWaits
+		}
+		problems := r.Problems[max(at, 0):]
+		return kind.With(finding.Finding{Cause: string(problems[0].Cause), Fix: Fix(problems[0].Cause),
+			Text: name + " waits in " + partitionsText(problems, len(r.Problems))})
 	}
 	return finding.RestoreRunning.With(finding.Finding{Fix: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %s, and its topics take no writes yet",

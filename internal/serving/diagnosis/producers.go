@@ -1,13 +1,13 @@
-package health
+package diagnosis
 
 import (
 	"fmt"
 	"strings"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/dropadvice"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 // producersShown limits how many producers with errors are listed by name.
@@ -18,7 +18,7 @@ const producersShown = 10
 func producerWarnings(r drop.Report, err error) (reasons []finding.Finding) {
 	warn := func(kind *finding.Kind, text string) { reasons = append(reasons, kind.New(text)) }
 	if err != nil {
-		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(err.Error()))
+		warn(finding.ProducersUnlisted, "producer errors: "+shell.Visible(err.Error()))
 		return reasons
 	}
 	all := dropadvice.OutsideTransactions(dropadvice.Explain(r.Producers))
@@ -33,7 +33,7 @@ func producerWarnings(r drop.Report, err error) (reasons []finding.Finding) {
 		warn(finding.ProducersUnlisted, fmt.Sprintf("producer errors: and %d more. See `holdfast producer list --errors`", more))
 	}
 	for _, f := range r.BlindSpots {
-		warn(finding.ProducersUnlisted, "producer errors: "+display.Clean(strings.ReplaceAll(f.String(), "\n", "; ")))
+		warn(finding.ProducersUnlisted, "producer errors: "+shell.Visible(strings.ReplaceAll(f.String(), "\n", "; ")))
 	}
 	missing, more := dropadvice.MissingTopics(r.MissingTopics)
 	for _, m := range missing {

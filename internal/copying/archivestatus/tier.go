@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// FillWarning is the share of a tiered partition's size limit from which health warns.
-	FillWarning = 0.8
+	// fillWarning is the share of a tiered partition's size limit from which health warns.
+	fillWarning = 0.8
 	// fullSoon is how near a full disk must be for stuck eviction to fail the health check.
 	fullSoon = 24 * time.Hour
 
@@ -46,7 +46,7 @@ func tierFindings(s archivecall.Status) (all []finding.Finding) {
 				Fix: "Expired records stay readable until the cause is repaired. `holdfast archive check` tries the store, and " +
 					"`holdfast topic trim` deletes records without reading it."}))
 		}
-		if w.Fill >= FillWarning {
+		if w.Fill >= fillWarning {
 			all = append(all, finding.TierNearLimit.With(finding.Finding{
 				Text: fmt.Sprintf("%s has used %.0f%% of the limit of a tiered partition, which is 8 TiB or 500,000 chunks in the store",
 					w.Fullest, 100*w.Fill),

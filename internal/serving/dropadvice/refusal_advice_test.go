@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"holdfast/internal/cluster/finding"
-	"holdfast/internal/ops/dropadvice"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/drop"
+	"holdfast/internal/serving/dropadvice"
 )
 
 func TestRefusalAdvice_IsBoundedPrintableAndNoWarning(t *testing.T) {
