@@ -1,8 +1,8 @@
 # Alerts for Holdfast. docs/guide/alerts.md says how to load them.
 # `make gen` copies the comment above each group and the two above each rule into docs/reference/alerts.md.
 # They take one scrape job for each cluster, with a name that begins with "holdfast".
-# A rule that stands for a finding of `holdfast cluster health` has no threshold of its own. It reads what the broker has
-# decided, and "for" only delays it.
+# A rule that stands for a finding of `holdfast cluster health` has no threshold of its own. It reads what a broker or the
+# active controller has decided, and "for" only delays it.
 groups:
   # These rules keep the active controller's findings while it changes, so that no alert ends or starts again.
   - name: holdfast-findings

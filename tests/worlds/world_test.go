@@ -133,6 +133,9 @@ func (w *world) run(p plan) {
 	for _, f := range p.features {
 		judges = append(judges, f.begin(w))
 	}
+	if w.seed%quietStartOneIn == 0 {
+		w.demandQuiet()
+	}
 	for i, r := range p.rounds {
 		w.play(r, w.dice(fmt.Sprint("round ", i)))
 	}
