@@ -30,8 +30,8 @@ func writeAlerts(p *page) error {
 func listAlerts(p *page, rules string) error {
 	p.add("# Alerts")
 	p.add("These are the rules of [alerts.yml](../../%s), which [the guide](../guide/alerts.md) loads into Prometheus. "+
-		"An alert that stands for a [finding](findings.md) fires on the decision of a broker or of the active controller, so it agrees with `cluster health`. "+
-		"The column *for* says how long the condition must last.", alertRules)
+		"An alert that stands for a [finding](findings.md) fires on the decision of a broker or of the active controller, "+
+		"so it agrees with `cluster health`. The column *for* says how long the condition must last.", alertRules)
 	// The links in the comments are relative to the root of the repository.
 	rules = strings.NewReplacer("](docs/reference/", "](", "](docs/", "](../").Replace(rules)
 	listed := 0

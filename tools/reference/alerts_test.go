@@ -92,7 +92,8 @@ func kindsNamedIn(t *testing.T, packages ...string) map[string]bool {
 		return text
 	}
 	codes, named := map[string]string{}, map[string]bool{}
-	for _, m := range regexp.MustCompile(`(\w+) = \w+\.declare\(Kind\{Code: "([a-z-]+)"`).FindAllStringSubmatch(source("cluster/finding"), -1) {
+	declaration := regexp.MustCompile(`(\w+) = \w+\.declare\(Kind\{Code: "([a-z-]+)"`)
+	for _, m := range declaration.FindAllStringSubmatch(source("cluster/finding"), -1) {
 		codes[m[1]] = m[2]
 	}
 	for _, pkg := range packages {

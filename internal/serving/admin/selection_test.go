@@ -37,7 +37,8 @@ func TestSelection_NeverTakesTheWholeView(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"?topic=t&from=-1", "?topic=t&count=x", "?topic=t&from=2147483648", "?topic=t&count=", "?from=1"} {
-		if _, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
+		_, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query)
+		if err == nil || !strings.Contains(err.Error(), "400") {
 			t.Errorf("%s: %v, want status 400", query, err)
 		}
 	}
@@ -62,7 +63,8 @@ func TestTopicsQuery_SelectsFewTopicsAndElseAll(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"?topics=a&topic=b", "?topics=a&from=1", "?topics=" + strings.Join(many, ",")} {
-		if _, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query); err == nil || !strings.Contains(err.Error(), "400") {
+		_, err := reports.FetchReport(t.Context(), report.PartitionsRoute.Path+query)
+		if err == nil || !strings.Contains(err.Error(), "400") {
 			t.Errorf("%s: %v, want status 400", query, err)
 		}
 	}
