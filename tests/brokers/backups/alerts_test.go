@@ -42,7 +42,7 @@ func TestAlerts_ARestoredClusterWithoutBackups(t *testing.T) {
 		backUpThreeChunks(lost)
 		lost.StopAll()
 		v := lost.Another(3)
-		v.AwaitRestore(v.BeginRestore(archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.RestoreOptions{All: true}}))
+		v.AwaitRestore(v.BeginRestore(fixture.RestoreWith(archivecall.RestoreOptions{All: true, Replicas: 3}, "")))
 		v.StopAll()
 		v.AdminListeners = true
 		v.StartAll()
