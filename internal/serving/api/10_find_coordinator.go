@@ -10,17 +10,19 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - The request waits while the internal topic is being created, instead of
-//     COORDINATOR_NOT_AVAILABLE.
+//     COORDINATOR_NOT_AVAILABLE. For a group, it also waits until this broker has loaded its part of the new topic.
 //   - A broker without contact with the controller names no coordinator that may have been replaced (isolated.go).
 
 import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/security/access"
@@ -61,14 +63,63 @@ func (a *API) findCoordinator(r *Request) (*Reply, Pending) {
 	if kind == &groupCoordinators {
 		a.noteLookup(r, &q)
 	}
-	if kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil && (kind == &groupCoordinators || a.wantsTransactions(r, &q)) {
+	isMissing := kind != nil && a.o.Quorum.Image().TopicByName(kind.topic) == nil
+	creates := isMissing && (kind == &groupCoordinators || a.wantsTransactions(r, &q))
+	if creates || kind == &groupCoordinators && a.isOpeningOffsets() {
 		kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
-			a.makeInternalTopic(ctx, kind)
+			if creates {
+				a.makeInternalTopic(ctx, kind)
+			}
+			if kind == &groupCoordinators {
+				a.awaitOffsetsOpened(ctx)
+			}
 			return a.coordinators(kept, &q)
 		})
 	}
 	return a.closeIfAskedAgain(r, respond(r, a.coordinators(r, &q))), nil
+}
+
+// A request waits for a new __consumer_offsets at most openingWait, and checks every openingPoll.
+const openingWait, openingPoll = 5 * time.Second, 5 * time.Millisecond
+
+// isOpeningOffsets reports whether this broker is the first leader of a partition of __consumer_offsets, and has yet to load it.
+func (a *API) isOpeningOffsets() bool {
+	if a.offsetsOpened.Load() {
+		return false
+	}
+	t := a.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
+	if t == nil {
+		return false
+	}
+	isNew := func(p kafka.PartitionIndex) bool {
+		return int(p) < len(t.Partitions) && t.Partitions[p].LeaderEpoch == 0
+	}
+	if slices.ContainsFunc(a.o.Coord.State(a.o.Self).Unloaded, isNew) {
+		return true
+	}
+	a.offsetsOpened.Store(true)
+	return false
+}
+
+// awaitOffsetsOpened waits while isOpeningOffsets holds. Refusing the first consumer instead would cost librdkafka one to three
+// seconds. FindCoordinator waits, and so do the requests that join a group, because another broker may have named this one. After one
+// timeout no request waits again, so that a log that cannot be opened does not delay the groups of other partitions.
+func (a *API) awaitOffsetsOpened(ctx context.Context) {
+	for waited := time.Duration(0); a.isOpeningOffsets() && clock.Wait(ctx, a.o.Clock, openingPoll, nil); waited += openingPoll {
+		if waited >= openingWait {
+			a.offsetsOpened.Store(true)
+		}
+	}
+}
+
+// awaitOffsetsOpenedInReader is awaitOffsetsOpened for a handler that runs in its connection's reader.
+func (a *API) awaitOffsetsOpenedInReader() {
+	if a.isOpeningOffsets() {
+		ctx, end := inReader()
+		defer end()
+		a.awaitOffsetsOpened(ctx)
+	}
 }
 
 // wantsTransactions reports whether the request names a transactional id that will not be refused.

@@ -35,6 +35,7 @@ func (a *API) joinGroup(r *Request) (*Reply, Pending) {
 		a.noteDeniedJoin(r, q.Group)
 		return respond(r, refuse(kafka.ErrGroupAuthorizationFailed)), nil
 	}
+	a.awaitOffsetsOpenedInReader()
 	g := a.newGrouped(r, 1, millis(max(q.RebalanceTimeoutMillis, q.SessionTimeoutMillis))+memberWait)
 	g.members = true
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {

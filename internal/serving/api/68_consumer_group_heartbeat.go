@@ -34,6 +34,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		a.noteRefusedHeartbeat(r, &q, no.Code)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
+	a.awaitOffsetsOpenedInReader()
 	g, version := a.newGrouped(r, 1, groupWait), r.Header.Version
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {

@@ -347,6 +347,8 @@ type API struct {
 	handlers   [apiKeys]*handler // the same rows, by key
 	clearances atomic.Int64      // rights that connections remember
 	patient    atomic.Int64      // bytes of batches that wait until their partition takes writes
+	// offsetsOpened is set once no request has to wait for a new __consumer_offsets any more.
+	offsetsOpened atomic.Bool
 }
 
 // Stats counts requests by API key and by what weak clients ask for.
