@@ -39,6 +39,7 @@ type consumeOptions struct {
 	execLimit  time.Duration
 	hasOffset  bool // -o was given
 	decode     decodeOptions
+	filter     filterOptions
 }
 
 const consumeLong = `Records are printed until Ctrl-C, -n or the end of -o.
@@ -67,6 +68,12 @@ key_decoded and value_decoded beside the bytes. What does not decode is printed 
 the reason. If the schema registry is unavailable, consume stops before that record and does
 not commit it. -X list shows the properties for the registry's login and TLS.
 
+--key, --key-contains, --value, --header and --field print only the records that satisfy all of
+them, and -n counts those. Keys and values are searched as bytes and, with a schema id, as JSON,
+also without --decode. A record that may match but does not decode is reported on stderr. The search
+is case-sensitive, and 0x00ff also stands for two bytes. --field takes a path such as items.0.price,
+alone if the field must exist, or with = != > < or ~ (contains) and a text.
+
 Records of transactions are printed whether these commit or not, unless --read-committed is given.
 With it, a partition ends where its oldest open transaction begins. The marker that ends a
 transaction takes an offset and is never printed, so -o -1 prints nothing if a partition ends with a
@@ -92,6 +99,7 @@ const consumeExample = `  holdfast consume orders                          every
   holdfast consume orders -o @-1h -n 10
   holdfast consume orders --read-committed -o :end
   holdfast consume orders -f jsonl | jq .value
+  holdfast consume orders -o :end --key ann --field 'items.price>100'
   holdfast consume orders --decode --schema-registry http://localhost:8081 -f '%v\n'
   holdfast consume orders --proto order.proto --message shop.Order --key-type long
   holdfast consume orders --group billing --read-committed -f '%v\n' >> orders.txt
@@ -137,6 +145,7 @@ func (a *app) consumeCommand() *cobra.Command {
 	a.CompleteFlag(cmd, "share-group", a.CompleteGroups)
 	o.Flags(a.App.App, cmd)
 	a.decodeFlags(cmd, &o.decode)
+	o.filter.addFlags(cmd)
 	a.ClientFlags(cmd)
 	return cmd
 }
@@ -146,8 +155,12 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 	if o.number < 0 {
 		return failure.Usagef("-n %d: expected a number of records", o.number)
 	}
-	if err := o.decode.check(o.metaOnly); err != nil {
+	if err := o.decode.check(o.metaOnly && !o.filter.isSet()); err != nil {
 		return err
+	}
+	if o.filter.isSet() && (o.group != "" || o.shareGroup != "") {
+		return failure.Usagef("a filter cannot be combined with --group or --share-group, because the group would skip the records " +
+			"that do not match; search without the group")
 	}
 	if o.shareGroup != "" {
 		return o.checkShare(span)
@@ -178,7 +191,8 @@ type consuming struct {
 	left     int64          // records to go; -1: without limit
 	chosen   []string       // the topics, with patterns resolved
 	least    int64          // records before this offset are not printed
-	decoding *recordDecoder // nil: keys and values are printed as they are
+	decoding *recordDecoder // nil: neither the output nor a filter decodes
+	filter   *recordFilter  // nil: every record is printed
 	// forbidsRenewal: the share group refuses to renew locks.
 	forbidsRenewal bool
 	// altered: it was said that records came with a wrong checksum.
@@ -223,11 +237,17 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if o.number == 0 {
 		c.left = -1
 	}
-	if o.decode.enabled() {
+	if o.decode.enabled() || o.filter.isSet() {
 		if c.decoding, err = a.newRecordDecoder(o.decode, out.name); err != nil {
 			return err
 		}
 		defer c.decoding.close()
+	}
+	if o.filter.isSet() {
+		if c.filter, err = newRecordFilter(o.filter, c.decoding); err != nil {
+			return err
+		}
+		defer c.filter.close()
 	}
 	return c.run(ctx, topics, span)
 }
@@ -486,7 +506,7 @@ func (c *consuming) poll(ctx context.Context, cl *kgo.Client) error {
 	const most = 10_000
 	for c.left != 0 {
 		want := int64(most)
-		if c.left > 0 {
+		if c.left > 0 && c.filter == nil {
 			want = min(want, c.left)
 		}
 		fetches := c.pollRecords(ctx, cl, int(want))
@@ -548,12 +568,18 @@ func (c *consuming) print(ctx context.Context, r *kgo.Record) error {
 			return nil
 		}
 	}
+	if c.filter != nil {
+		matches, err := c.filter.test(ctx, r)
+		if !matches {
+			return err
+		}
+	}
 	if c.left > 0 {
 		c.left--
 	}
 	c.warnOfUncommitted(r)
 	var decoded decode.Results
-	if c.decoding != nil {
+	if c.o.decode.enabled() && !c.o.metaOnly {
 		var err error
 		if decoded, err = c.decoding.record(ctx, r); err != nil {
 			return err

@@ -142,6 +142,12 @@ func (d *recordDecoder) warnUndecoded(r *kgo.Record, part string, got decode.Res
 		return
 	}
 	d.warned[c] = true
+	d.app.Talk("warning: the %s of topic %s partition %d offset %d is printed as bytes: %s",
+		part, r.Topic, r.Partition, r.Offset, whyUndecoded(r, part, got))
+}
+
+// whyUndecoded returns the reason why a key or value did not decode, with the flag that may help.
+func whyUndecoded(r *kgo.Record, part string, got decode.Result) string {
 	hint := ""
 	switch {
 	case part == "key" && len(r.Key) == 8:
@@ -149,8 +155,7 @@ func (d *recordDecoder) warnUndecoded(r *kgo.Record, part string, got decode.Res
 	case got.Cause == decode.NoRegistry:
 		hint = "; use --schema-registry URL"
 	}
-	d.app.Talk("warning: the %s of topic %s partition %d offset %d is printed as bytes: %s%s",
-		part, r.Topic, r.Partition, r.Offset, display.Clean(got.Reason()), hint)
+	return display.Clean(got.Reason()) + hint
 }
 
 // textOf returns what %k or %v prints: the decoded JSON if decoding succeeded, and otherwise the raw bytes.

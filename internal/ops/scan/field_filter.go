@@ -1,7 +1,6 @@
 package scan
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"math/big"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -95,9 +93,8 @@ func (f *FieldFilter) matches(document []byte) bool {
 	if !json.Valid(document) { // This check also limits the depth of the recursion.
 		return false
 	}
-	w := fieldWalk{filter: f, in: json.NewDecoder(bytes.NewReader(document))}
-	w.in.UseNumber()
-	w.value(f.path)
+	w := fieldWalk{filter: f, in: document}
+	w.value(w.token(), f.path)
 	switch f.comparison {
 	case Exists:
 		return w.exists
@@ -149,48 +146,6 @@ func (f *FieldFilter) accepts(order int) bool {
 		return order < 0
 	}
 	return order == 0
-}
-
-// fieldWalk reads a valid JSON document once, without building its tree, and applies a filter to the values at its path.
-type fieldWalk struct {
-	filter            *FieldFilter
-	in                *json.Decoder
-	skipped           json.RawMessage
-	exists, satisfied bool
-}
-
-// value reads the next value. `rest` is the part of the path that remains, and is empty at the field itself.
-func (w *fieldWalk) value(rest string) {
-	token, _ := w.in.Token() // Reading valid JSON from memory cannot fail.
-	w.exists = w.exists || rest == ""
-	delim, isNested := token.(json.Delim)
-	if !isNested {
-		w.satisfied = w.satisfied || rest == "" && w.filter.takes(token)
-		return
-	}
-	first, _, _ := strings.Cut(rest, ".")
-	_, notIndex := strconv.ParseUint(first, 10, 31)
-	for i := 0; w.in.More(); i++ {
-		switch {
-		case delim == '{':
-			name, _ := w.in.Token()
-			w.member(fmt.Sprint(name), rest)
-		case notIndex == nil:
-			w.member(strconv.Itoa(i), rest)
-		default:
-			w.value(rest)
-		}
-	}
-	_, _ = w.in.Token() // This is the closing bracket.
-}
-
-// member reads the value that has the given name or index. A name may itself contain dots.
-func (w *fieldWalk) member(name, rest string) {
-	if after, isOnPath := strings.CutPrefix(rest, name); isOnPath && rest != "" && (after == "" || after[0] == '.') {
-		w.value(strings.TrimPrefix(after, "."))
-	} else {
-		_ = w.in.Decode(&w.skipped) // Reading valid JSON from memory cannot fail.
-	}
 }
 
 // timePattern matches ISO 8601 and RFC 3339, from a year down to a fraction of a second, with a space or a T before the time

@@ -71,6 +71,16 @@ func TestFieldFilter_ComparesTimesAsTimes(t *testing.T) {
 	}
 }
 
+func TestFieldFilter_SkipsStringsThatLookLikeSyntax(t *testing.T) {
+	const document = " {\"s\" : \"}\\\\\" ,\r\n\t" + `"x":[{"n":"\"]"},[],{}],"\u006e":-1e3 , "t":[true,false]} `
+	for path, text := range map[string]string{"s": `}\`, "x.n": `"]`, "n": "-1000", "t.1": "false"} {
+		f, err := NewFieldFilter(path, Is, text)
+		if err != nil || !f.matches([]byte(document)) {
+			t.Errorf("%s is %s: want a match, and the error is %v", path, text, err)
+		}
+	}
+}
+
 // For a field that exists, "is" and "is not" are opposites. Otherwise neither matches.
 func FuzzFieldFilter(f *testing.F) {
 	f.Add(order, "items.n", "3")

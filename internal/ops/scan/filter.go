@@ -13,6 +13,8 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"holdfast/internal/ops/decode"
 )
 
@@ -159,28 +161,48 @@ const (
 	yes
 )
 
+// Lazy decodes a record's key or value. A filter calls it only if the raw bytes do not decide the match.
+type Lazy = func() decode.Result
+
+// Test applies the conditions on key, value and headers to a record that the caller has read. `isUndecided` is true if
+// the answer depends on a key or value that could not be decoded.
+func (f *Filter) Test(r *kgo.Record, key, value Lazy) (matches, isUndecided bool) {
+	inHeader := func(h kgo.RecordHeader) bool { return f.Header.isInHeader([]byte(h.Key), h.Value) }
+	if f.Header != nil && !slices.ContainsFunc(r.Headers, inHeader) {
+		return false, false
+	}
+	m := f.evaluateParts(r.Key, r.Value, key, value)
+	return m == yes, m == maybe
+}
+
 // evaluate applies the filter to a record. It decodes a key or value only if the raw bytes do not decide the match.
 func (f *Filter) evaluate(d *decodePass, s *rawRecord) match {
 	if !f.matchesTime(int64(s.Timestamp)) || !f.matchesHeaders(s) {
 		return no
 	}
-	key := yes
-	if f.Key != nil && !f.matchesKey(s.Key) {
-		if key = matchOf(d.key(s.toDecode()), f.matchesDecodedKey); key == no {
-			return no
-		}
-	}
-	return min(key, f.evaluateValue(d, s))
+	return f.evaluateParts(s.Key, s.Value, func() decode.Result { return d.key(s.toDecode()) },
+		func() decode.Result { return d.value(s.toDecode()) })
 }
 
-func (f *Filter) evaluateValue(d *decodePass, s *rawRecord) match {
-	hasText := f.Value == nil || f.Value.isIn(s.Value)
+func (f *Filter) evaluateParts(rawKey, rawValue []byte, decodeKey, decodeValue Lazy) match {
+	key := yes
+	if f.Key != nil && !f.matchesKey(rawKey) {
+		key = matchOf(decodeKey(), f.matchesDecodedKey)
+	}
+	if key == no {
+		return no
+	}
+	return min(key, f.evaluateValue(rawValue, decodeValue))
+}
+
+func (f *Filter) evaluateValue(raw []byte, decodeValue Lazy) match {
+	hasText := f.Value == nil || f.Value.isIn(raw)
 	if hasText && f.Field == nil {
 		return yes
 	}
-	decoded := d.value(s.toDecode())
+	decoded := decodeValue()
 	if decoded.Outcome == decode.NoID && hasText { // A value without a schema id may be JSON as it is.
-		decoded = decode.Result{Outcome: decode.Decoded, JSON: s.Value}
+		decoded = decode.Result{Outcome: decode.Decoded, JSON: raw}
 	}
 	return matchOf(decoded, func(text []byte) bool {
 		return (hasText || f.Value.isIn(text)) && (f.Field == nil || f.Field.matches(text))
