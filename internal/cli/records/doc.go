@@ -20,7 +20,7 @@
 //
 //	commands.go              the commands that this package adds
 //	produce.go               produce: flags, client options, connecting
-//	produce_topic.go         produce: waiting for a topic that was just created
+//	produce_topic.go         produce: looking a topic up before its first record
 //	produce_run.go           produce: reading, sending, waiting, counting
 //	produce_input.go         produce: splitting the input into records, with their input positions
 //	produce_jsonl.go         produce -f jsonl
@@ -43,6 +43,7 @@
 //	consume_intake.go        consume --share-group: acquiring no records ahead
 //	consume_committed.go     consume --read-committed: finding the end, and waiting for transactions
 //	consume_decode.go        consume --decode, and the errors that stop it
+//	consume_filter.go        consume --key, --value, --header and --field
 //	consume_types.go         consume: the flags for decoding, .proto files and numbers
 //	printer.go               the output formats of records, also used by archive cat
 //	printer_decoding.go      printing with decoding, for other commands

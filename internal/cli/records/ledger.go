@@ -72,6 +72,8 @@ const (
 	stateVersionEncoded = 2
 	// stateVersionPartitioner does the same for a state with another partitioner than the default.
 	stateVersionPartitioner = 3
+	// stateVersionTopics does the same for a state with --keep-topics.
+	stateVersionTopics = 4
 	// trimAfter is how many acknowledged bytes at the front of the file make it
 	// worth while to write it anew.
 	trimAfter = 64 << 20
@@ -86,6 +88,9 @@ type stateHeader struct {
 }
 
 func headerOf(o inputOptions) stateHeader {
+	if o.KeepTopics {
+		return stateHeader{Version: stateVersionTopics, inputOptions: o}
+	}
 	if o.Partitioner != "" {
 		return stateHeader{Version: stateVersionPartitioner, inputOptions: o}
 	}
@@ -176,11 +181,17 @@ func (l *ledger) load(o *inputOptions) error {
 	first, rest, found := bytes.Cut(text, []byte("\n"))
 	var h stateHeader
 	if found && json.Unmarshal(first, &h) == nil && h.Version == headerOf(h.inputOptions).Version {
+		if o.Topic != "" && h.Topic == "" {
+			return failure.Usagef("--resume %s: each of its lines names its own topic; leave out %s", l.path, o.Topic)
+		}
 		if o.Topic != "" && o.Topic != h.Topic {
 			return failure.Usagef("--resume %s: its records belong to topic %s, not %s", l.path, h.Topic, o.Topic)
 		}
 		if o.Encode.On && !h.Encode.On {
 			return failure.Usagef("--resume %s: its records were read without --encode, and are sent as they are; remove the flag", l.path)
+		}
+		if o.KeepTopics && !h.KeepTopics {
+			return failure.Usagef("--resume %s: its records all go to topic %s; remove --keep-topics", l.path, h.Topic)
 		}
 		if o.Partitioner != "" && o.Partitioner != h.Partitioner {
 			return failure.Usagef("--resume %s: its records keep the partitioner %s; add --partitioner %[2]s", l.path, h.partitioner())
@@ -194,9 +205,9 @@ func (l *ledger) load(o *inputOptions) error {
 	} else {
 		// The state is gone or was never complete: everything counts as not
 		// acknowledged, and flags have to say what it is.
-		if o.Topic == "" {
+		if o.Topic == "" && !o.KeepTopics {
 			return failure.Usagef("--resume %s: %s.state does not name the topic: add the topic, "+
-				"and -f and --encode if you used them before", l.path, l.path)
+				"and -f, --encode and --keep-topics if you used them before", l.path, l.path)
 		}
 		header, err := json.Marshal(headerOf(*o))
 		if err != nil {

@@ -40,7 +40,8 @@ acknowledged. The last line on stderr counts the acknowledged, failed and unknow
 ones may be stored.
 
 -f takes rpk's verbs: %v value, %k key, %h headers, %t topic, %p partition, %K and %V lengths, with
-{hex}, {base64} or {json}. -f jsonl reads what consume -f jsonl prints.
+{hex}, {base64} or {json}. -f jsonl reads what consume -f jsonl prints. --csv with -Z writes a
+tombstone for each row, and needs a file whose only column is the key.
 
 Unlike in kcat, keys are hashed as in Java, and a colon also ends a header's name. Unlike in rpk,
 %p needs no -p, and compression is off.
@@ -51,6 +52,7 @@ const produceExample = `  echo hello | holdfast produce orders
   holdfast produce orders -f '%k %v\n' < pairs.txt
   echo tea | holdfast produce prices -f '%k\n' -Z     delete a key of a compacted topic
   holdfast produce orders --csv --key-column id < orders.csv
+  holdfast produce -f jsonl --keep-topics < dump.jsonl
   echo '{"id":7}' | holdfast produce orders --encode  with the topic's schema
   holdfast consume orders --read-committed -o :end -f jsonl | holdfast produce copy -f jsonl --keep-partitions
   holdfast produce orders --unacked-file left.txt < lines.txt || holdfast produce --resume left.txt`
@@ -59,7 +61,7 @@ func (a *app) produceCommand() *cobra.Command {
 	var o produceOptions
 	cmd := &cobra.Command{Use: "produce TOPIC", Aliases: []string{"p"}, Short: "Write records from stdin to a topic", Long: produceLong, Example: produceExample,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if o.resume != "" {
+			if o.resume != "" || o.input.KeepTopics {
 				return command.ArgRange(0, 1)(cmd, args)
 			}
 			return command.ArgRange(1, 1)(cmd, args)
@@ -78,6 +80,7 @@ func (a *app) produceCommand() *cobra.Command {
 	f.Int32VarP(&o.input.Partition, "partition", "p", -1, "partition for every record; -1 chooses by key")
 	f.StringVar(&o.partitioner, "partitioner", "", "hash keys as java, librdkafka or sarama does (default java)")
 	f.BoolVar(&o.input.KeepPartitions, "keep-partitions", false, "with -f jsonl: write each record to the partition that its line names")
+	f.BoolVar(&o.input.KeepTopics, "keep-topics", false, "with -f jsonl: write each record to its line's topic, or else to TOPIC")
 	f.BoolVarP(&o.input.Tombstone, "tombstone", "Z", false, "send an empty value as a tombstone (null)")
 	f.BoolVar(&o.input.Text, "text", false, "convert text from Windows: byte order mark, CR LF and UTF-16")
 	f.BoolVar(&o.input.CSV, "csv", false, "read CSV with a header row, and write JSON objects")
@@ -186,8 +189,8 @@ func (a *app) newProducing(c ops.ClientConfig, o produceOptions, keep *ledger, t
 	p.links = ops.NewLinks(p.clock, c.Secured)
 	p.txn, p.checked = txn, map[string]bool{}
 	opts = append(opts, txn.options()...)
-	p.batchMax.Store(batchBytes)
-	opts = append(opts, kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchMax.Load() }))
+	p.opened = map[string]*recordEncoder{}
+	opts = append(opts, kgo.ProducerBatchMaxBytesFn(p.batchMax))
 	opts = append(opts, kgo.Dialer(p.waits.tappingDialer(p.links.Dial)))
 	p.cl, err = kgo.NewClient(append(opts, kgo.WithHooks(p.waits, p.links), kgo.WithLogger(p.waits))...)
 	if err != nil {
@@ -232,28 +235,43 @@ const bufferedBytesMax = 64 << 20
 // A cluster that does not tell gets batches as always. The client counts before it
 // compresses and the topic after: with compression no batch is made smaller than always,
 // or a record would be refused here that the topic takes.
-func (p *producing) fit(ctx context.Context, adm *kadm.Client) {
+func (p *producing) fit(settings kadm.ResourceConfig) {
 	smallest, largest := int64(512), int64(bufferedBytesMax) // that the client makes, and that is sensible
 	if codec, err := connect.ParseCodec(p.client.Compression); err != nil || codec != kgo.NoCompression() {
 		smallest = batchBytes
 	}
-	configs, err := adm.DescribeTopicConfigs(ctx, p.o.input.Topic)
-	if err != nil || len(configs) != 1 || configs[0].Err != nil {
-		return
-	}
-	most, ok := display.NumberOf(configs[0], "max.message.bytes")
+	most, ok := display.NumberOf(settings, "max.message.bytes")
 	if !ok {
 		return
 	}
-	if segment, ok := display.NumberOf(configs[0], "segment.bytes"); ok {
+	if segment, ok := display.NumberOf(settings, "segment.bytes"); ok {
 		most = min(most, segment)
 	}
-	p.batchMax.Store(int32(min(max(most, smallest), largest)))
+	p.batchLimits.Store(settings.Name, int32(min(max(most, smallest), largest)))
+}
+
+// batchMax returns the largest batch in bytes for a topic. A topic that was not opened gets the limit of the argument's topic.
+func (p *producing) batchMax(topic string) int32 {
+	for _, name := range []string{topic, p.o.input.Topic} {
+		if most, ok := p.batchLimits.Load(name); ok {
+			return most.(int32)
+		}
+	}
+	return batchBytes
 }
 
 // connect waits until a broker answers and the topic exists. It waits without
 // limit; stop ends it.
 func (p *producing) connect(ctx context.Context) error {
+	if err := p.openTopic(ctx, p.o.input.Topic); err != nil {
+		return err
+	}
+	return p.txn.begin(ctx, p.cl)
+}
+
+// openTopic waits until a broker answers, checks that the topic exists, and reads its settings and schemas. Without a
+// topic, it only waits for a broker.
+func (p *producing) openTopic(ctx context.Context, topic string) error {
 	adm := kadm.NewClient(p.cl)
 	const looks = 2 // an ended connection may be a start that goes on for long
 	for tries := 1; ; tries++ {
@@ -261,16 +279,16 @@ func (p *producing) connect(ctx context.Context) error {
 		// be tried again inside the client where nobody sees it.
 		try, cancel := context.WithTimeout(ctx, ops.DialTimeout)
 		err := p.cl.Ping(try)
-		if err == nil && p.o.input.Topic != "" {
+		if err == nil && topic != "" {
 			var topics kadm.TopicDetails
-			if topics, err = adm.ListTopicsWithInternal(try, p.o.input.Topic); err == nil {
+			if topics, err = adm.ListTopicsWithInternal(try, topic); err == nil {
 				err = topics.Error()
 			}
-			if errors.Is(err, kerr.UnknownTopicOrPartition) && p.awaitNewTopic(try) {
+			if errors.Is(err, kerr.UnknownTopicOrPartition) && p.awaitNewTopic(try, topic) {
 				err = nil
 			}
 			if err == nil {
-				p.fit(try, adm)
+				p.useSettings(try, adm, topic)
 			}
 		}
 		cancel()
@@ -279,10 +297,8 @@ func (p *producing) connect(ctx context.Context) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err == nil:
-			if err := p.loadSchemas(ctx); err != nil {
-				return err
-			}
-			return p.txn.begin(ctx, p.cl)
+			p.opened[topic], err = p.loadSchemas(ctx, topic)
+			return err
 		case tries <= looks || connect.IsSecurityError(err):
 			if why := connect.ExplainSecured(ctx, p.client, err); why != nil {
 				return why
@@ -290,7 +306,7 @@ func (p *producing) connect(ctx context.Context) error {
 		}
 		switch {
 		case errors.As(err, &code) && (!code.Retriable || errors.Is(code, kerr.UnknownTopicOrPartition)):
-			return connect.Explain(p.client.Brokers, fmt.Errorf("topic %s: %w", p.o.input.Topic, err))
+			return connect.Explain(p.client.Brokers, fmt.Errorf("topic %s: %w", display.Clean(topic), err))
 		}
 		p.waits.note(err)
 		timer := p.clock.NewTimer(250 * time.Millisecond)

@@ -30,6 +30,8 @@ type csvParser struct {
 	at     int // the key's column, -1: none
 	// unsure: the first row has no separator, and may be a title. That is said once.
 	unsure bool
+	// deletes is true with --tombstone. The key must then be the only column, and the records have no value.
+	deletes bool
 }
 
 // begin finds the separator.
@@ -137,6 +139,9 @@ func (p *csvParser) record() (*kgo.Record, error) {
 	if p.at >= 0 {
 		r.Key = []byte(row[p.at])
 	}
+	if p.deletes {
+		return r, nil
+	}
 	value := []byte{'{'}
 	for i, name := range p.header {
 		if i > 0 {
@@ -177,6 +182,10 @@ func (p *csvParser) readHeader() error {
 	}
 	if p.at < 0 && p.key != "" {
 		return fmt.Errorf("--key-column %s: there is no such column in the first row, which names %s", display.Clean(p.key), display.Clean(strings.Join(header, ", ")))
+	}
+	if p.deletes && len(header) > 1 {
+		return fmt.Errorf("--tombstone needs the key as the only column, but the first row names %s: remove the other columns to delete "+
+			"the keys, or the flag to write the rows", display.Clean(strings.Join(header, ", ")))
 	}
 	p.header = header
 	return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/schemalookup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/encode"
 	"holdfast/internal/ops/failure"
@@ -42,16 +43,16 @@ type recordEncoder struct {
 	key, value *encode.Part
 }
 
-// loadSchemas fetches the schemas for --encode, and says on stderr which were chosen. It runs before the first
-// record is sent.
-func (p *producing) loadSchemas(ctx context.Context) error {
-	o, topic := p.o.input.Encode, p.o.input.Topic
-	if !o.On {
-		return nil
+// loadSchemas fetches the schemas for --encode, and says on stderr which were chosen. It runs before the topic's
+// first record is sent, and returns nil without --encode.
+func (p *producing) loadSchemas(ctx context.Context, topic string) (*recordEncoder, error) {
+	o := p.o.input.Encode
+	if !o.On || topic == "" {
+		return nil, nil
 	}
 	registry, err := p.app.RegistryClient()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if registry == nil {
 		registry = schemainfo.ForDecoding(p.cl)
@@ -68,13 +69,13 @@ func (p *producing) loadSchemas(ctx context.Context) error {
 	}
 	e := &recordEncoder{topic: topic}
 	if e.value, err = load("value", o.ValueID, o.Message); err != nil {
-		return err
+		return nil, err
 	}
 	if e.key, err = load("key", o.KeyID, o.KeyMessage); err != nil {
-		return err
+		return nil, err
 	}
 	if e.value.Default == nil && e.key.Default == nil {
-		return failure.WithFix(fmt.Errorf("--encode: the schema registry at %s has no subject %s-value", registry, topic),
+		return nil, failure.WithFix(fmt.Errorf("--encode: the schema registry at %s has no subject %s-value", registry, topic),
 			"If the topic has no schema, leave out --encode and --schema-registry to send the input as it is. "+
 				"If the subject is named after the record type, find its id with `%s`, and add --schema-id ID. "+
 				"Otherwise register a schema with `%s`, or name another registry with --schema-registry URL.",
@@ -88,8 +89,22 @@ func (p *producing) loadSchemas(ctx context.Context) error {
 			p.app.Talk("encoding %ss as %s, with %s", part.Name, part.Default.Format(), part.Default.Target)
 		}
 	}
-	p.encoder = e
-	return nil
+	if p.o.input.Tombstone {
+		p.warnOfKeyVersions(ctx, registry, topic)
+	}
+	return e, nil
+}
+
+// warnOfKeyVersions warns if a topic may have the same key in several encodings. Deleted versions of the subject count too,
+// because their keys may still be stored.
+func (p *producing) warnOfKeyVersions(ctx context.Context, registry *schemalookup.Client, topic string) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	latest, err := encode.Latest(ctx, registry, topic, "key")
+	if err == nil && latest.Number > 1 {
+		p.app.Talk("warning: subject %s has several versions, and a tombstone deletes no key that was written with another one; "+
+			"`holdfast topic erase --help` shows how to delete a key of any version", latest.Subject)
+	}
 }
 
 // encode replaces the JSON in the key and value of an input record by their encodings. A nil recordEncoder does
@@ -116,7 +131,7 @@ func (e *recordEncoder) encodeParts(ctx context.Context, in input) (err error) {
 			return err
 		}
 	}
-	if in.separator != 0 {
+	if in.separator != 0 && r.Value != nil {
 		if r.Value, err = e.value.Row(r.Value, in.separator); err != nil {
 			return err
 		}

@@ -31,6 +31,8 @@ type inputOptions struct {
 	Text      bool     `json:"text,omitempty"` // without byte order mark and CR, UTF-16 as UTF-8
 	// KeepPartitions: a record of -f jsonl goes to the partition that its line names.
 	KeepPartitions bool `json:"keep_partitions,omitempty"`
+	// KeepTopics: a record of -f jsonl goes to the topic that its line names.
+	KeepTopics bool `json:"keep_topics,omitempty"`
 	// Partitioner is empty for the default, which is Java's.
 	Partitioner produce.Partitioner `json:"partitioner,omitempty"`
 	// CSV: rows of columns, the first with their names.
@@ -49,6 +51,10 @@ func (o inputOptions) check(kept bool) error {
 	switch {
 	case o.KeepPartitions && !o.asWritten():
 		return failure.Usagef("--keep-partitions needs -f jsonl; in another format, %%p reads the partition")
+	case o.KeepTopics && !o.asWritten():
+		return failure.Usagef("--keep-topics needs -f jsonl; in another format, %%t reads the topic")
+	case o.CSV && o.Tombstone && o.KeyColumn == "":
+		return failure.Usagef("--tombstone with --csv needs --key-column NAME, the column with the keys to delete")
 	case o.CSV && kept:
 		return failure.Usagef("--csv cannot be combined with --unacked-file or --resume, because the rest of the input would lack the first row")
 	case !o.CSV && (o.KeyColumn != "" || o.Separator != ""):
@@ -73,9 +79,10 @@ func (o inputOptions) parser(s *source, say func(format string, args ...any)) (r
 		} else if o.Separator != "" {
 			comma = rune(o.Separator[0])
 		}
-		return &csvParser{in: csvLines{lines: newLineReader(s)}, say: say, key: o.KeyColumn, comma: comma}, nil
+		return &csvParser{in: csvLines{lines: newLineReader(s)}, say: say, key: o.KeyColumn, comma: comma, deletes: o.Tombstone}, nil
 	case o.asWritten():
-		return &jsonlParser{lines: newLineReader(s), needsPartition: o.KeepPartitions, encodes: o.Encode.On, say: sayOnce(say)}, nil
+		return &jsonlParser{lines: newLineReader(s), needsPartition: o.KeepPartitions, encodes: o.Encode.On, say: sayOnce(say),
+			keepsTopics: o.KeepTopics, topic: o.Topic}, nil
 	}
 	p, err := kgo.NewRecordReader(s, o.Format)
 	if err != nil {

@@ -57,12 +57,18 @@ type jsonlParser struct {
 	encodes        bool // encodes is true with --encode.
 	say            func(format string, args ...any)
 	decoded        recordjson.Decoding // decoded belongs to the last line that was read.
+	keepsTopics    bool                // keepsTopics is true with --keep-topics.
+	topic          string              // topic is the command's argument, or "".
+	// named is the topic of the first line that has one. namesSeveral is set when another line has a different one.
+	named        string
+	namesSeveral bool
 }
 
 // writtenRecord is recordjson.Record, as far as it says what to write. What a line may lack is
 // a pointer.
 type writtenRecord struct {
 	Partition   json.RawMessage     `json:"partition"` // any value will do where partitions are not kept
+	Topic       json.RawMessage     `json:"topic"`     // likewise where topics are not kept
 	Timestamp   *int64              `json:"timestamp"`
 	Headers     []recordjson.Header `json:"headers"`
 	Key         *string             `json:"key"`
@@ -72,7 +78,6 @@ type writtenRecord struct {
 	recordjson.Decoding
 
 	// These fields say where the record was read. They are declared so that they cause no warning.
-	Topic       json.RawMessage `json:"topic"`
 	Offset      json.RawMessage `json:"offset"`
 	LeaderEpoch json.RawMessage `json:"leader_epoch"`
 	Delivery    json.RawMessage `json:"delivery_count"`
@@ -115,6 +120,9 @@ func (p *jsonlParser) parse(line []byte) (*kgo.Record, error) {
 	}
 	p.decoded = w.Decoding
 	r := &kgo.Record{Partition: -1}
+	if r.Topic, err = p.topicOf(w); err != nil {
+		return nil, err
+	}
 	if n, err := strconv.ParseUint(string(w.Partition), 10, 31); err == nil {
 		r.Partition = int32(n)
 	}
@@ -140,6 +148,25 @@ func (p *jsonlParser) parse(line []byte) (*kgo.Record, error) {
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: string(key), Value: value})
 	}
 	return r, cmp.Or(err, keyErr)
+}
+
+// topicOf returns the topic to which a line is written, or "" for the command's argument.
+func (p *jsonlParser) topicOf(w writtenRecord) (string, error) {
+	var named string
+	isText := w.Topic == nil || json.Unmarshal(w.Topic, &named) == nil
+	if p.keepsTopics {
+		if !isText || cmp.Or(named, p.topic) == "" {
+			return "", errors.New(`--keep-topics needs the name of a topic in "topic", or the argument TOPIC for lines without one`)
+		}
+		return cmp.Or(named, p.topic), nil
+	}
+	p.named = cmp.Or(p.named, named)
+	if named != "" && named != p.named && !p.namesSeveral {
+		p.namesSeveral = true
+		p.say("note: the lines name several topics, such as %.249q and %.249q, and all go to %s; --keep-topics writes each to its own",
+			p.named, named, p.topic)
+	}
+	return "", nil
 }
 
 // unmarshal reads a line, and warns of an unknown field, which is often an edit in the wrong place.

@@ -124,7 +124,7 @@ func (p *producing) whoLeads(ctx context.Context, at []string) leadersView {
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()
 	var topics []kmsg.MetadataRequestTopic // nil: all, where the input names them
-	if p.o.input.Topic != "" && !strings.Contains(p.o.input.Format, "%t") {
+	if p.o.input.Topic != "" && !p.o.input.KeepTopics && !strings.Contains(p.o.input.Format, "%t") {
 		t := kmsg.NewMetadataRequestTopic()
 		t.Topic = &p.o.input.Topic
 		topics = append(topics, t)

@@ -37,14 +37,15 @@ type producing struct {
 	cl        *kgo.Client
 	source    *source
 	template  kgo.Record
-	encoder   *recordEncoder // encoder is nil without --encode. connect sets it.
 	ackFormat *kgo.RecordFormatter
 	acksNone  bool
 	waits     *waits
 	links     *ops.Links
-	// batchMax is the largest batch in bytes that the topic takes. connect sets it,
-	// before the first record is handed over.
-	batchMax atomic.Int32
+	// opened has the topics that openTopic has seen, each with its encoder, which is nil without --encode. After
+	// connect, only the sending goroutine uses it.
+	opened map[string]*recordEncoder
+	// batchLimits maps an opened topic to the largest batch that it takes, as an int32 of bytes.
+	batchLimits sync.Map
 	// tombstones counts the records with a null value that were sent without an error.
 	tombstones atomic.Int64
 	// checked holds the topics that checkPartitioner has seen. Only the sending goroutine uses it.
@@ -174,15 +175,19 @@ func (p *producing) supervise(connected chan error, ctx context.Context, cancel 
 // runs in its own goroutine, because reading cannot be interrupted.
 func (p *producing) send(ctx context.Context) {
 	<-p.begunReading
-	p.source.fitTo(int(p.batchMax.Load()))
+	p.source.fitTo(int(p.batchMax(p.o.input.Topic)))
 	// A blank line is not JSON. With -Z it is a tombstone, unless the lines hold only keys.
 	isTombstone := p.o.input.Tombstone && strings.Contains(p.o.input.Format, "%v")
-	p.source.skipsBlank = p.encoder != nil && p.encoder.value.Default != nil && p.source.lines == 1 && !isTombstone
+	encoder := p.opened[p.o.input.Topic]
+	p.source.skipsBlank = encoder != nil && encoder.value.Default != nil && p.source.lines == 1 && !isTombstone
 	for {
 		in, err := p.source.next()
 		if err == nil {
+			encoder, err = p.encoderFor(ctx, in)
+		}
+		if err == nil {
 			p.dress(in.record)
-			err = p.encoder.encode(ctx, in)
+			err = encoder.encode(ctx, in)
 		}
 		if err != nil {
 			if !errors.Is(err, io.EOF) && p.keep != nil {
