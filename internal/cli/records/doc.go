@@ -35,6 +35,7 @@
 //	ledger.go                the unacked file
 //	ledger_pipe_*.go         moving data from a pipe into the unacked file within the kernel
 //	consume.go               consume
+//	consume_topics.go        consume: resolving the names and patterns of topics
 //	consume_group.go         consume --group
 //	consume_share.go         consume --share-group: checks and start offsets before joining
 //	consume_share_member.go  consume --share-group: acquiring, renewing and acknowledging records

@@ -19,4 +19,21 @@
 //     its matches.
 //   - For any input and any registry behaviour, decoding delays a step by at most decodeTimeout plus the time for
 //     one more value.
+//
+// # File map
+//
+//	topic.go         a topic and the leaders of its partitions
+//	begin.go         the offsets that a scan or a live tail covers
+//	cursor.go        the offsets that remain
+//	round.go         one round: choosing the next step, and merging the matches
+//	reader.go        one partition within a round
+//	batches.go       fetched batches, and the outcomes of their transactions
+//	entry.go         the records of a batch, and the results of a scan
+//	decoding.go      decoding keys and values within time limits
+//	filter.go        the conditions that select records
+//	field_filter.go  the condition on one field of a JSON value
+//	field_walk.go    finding that field in a JSON document
+//	each.go          reading all records of a span, or a sample of keys
+//	marker.go        finding a transaction's marker
+//	evicted.go       counting the offsets that must be downloaded
 package scan
