@@ -200,7 +200,7 @@ func (c *Consumers) MetadataChanged(now kafka.Timestamp, topics []string) Effect
 	o := c.m.begin(now)
 	var names []string
 	for name, g := range o.groups {
-		if g.phase == delegated {
+		if g.phase == delegated || g.isStreams() {
 			names = append(names, name)
 		}
 	}
@@ -253,6 +253,16 @@ func (c *Consumers) load(o *operation) {
 		d.end()
 	}
 	c.replay = groupconsumer.Replay{}
+}
+
+// checkSender is checkCommit with the checks that a request needs only once.
+func (o *operation) checkSender(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
+	if g.isStreams() {
+		if code := g.consumer.CheckTopics(o.consumers.step(g.name, o.now)); code != kafka.ErrNone {
+			return code
+		}
+	}
+	return o.consumers.checkCommit(g, r, topics...)
 }
 
 // checkCommit returns ErrNone if the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit

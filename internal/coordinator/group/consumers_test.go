@@ -27,6 +27,7 @@ func (*oneTopic) Streams(string) groupconsumer.StreamsSettings {
 func (*oneTopic) Timing(string) (session, interval time.Duration) { return time.Minute, time.Second }
 func (*oneTopic) Name(kafka.TopicID) string                       { return "t" }
 func (*oneTopic) Names() iter.Seq[string]                         { return slices.Values([]string{"t"}) }
+func (*oneTopic) Undeletion(string) (bool, kafka.Timestamp)       { return false, 0 }
 func (*oneTopic) Racks(string) [][]string                         { return nil }
 func (*oneTopic) MayDescribe(groupconsumer.Caller, string) bool   { return true }
 func (*oneTopic) Topic(string) (kafka.TopicID, int)               { return kafka.TopicID{1}, 2 }

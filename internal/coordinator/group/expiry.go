@@ -59,7 +59,7 @@ func (m *Machine) EndExpiry(now kafka.Timestamp, name string, unread []UnreadRan
 		o.tombstone(g, key, Expired)
 	}
 	o.saveMissed()
-	if g.isSpent() && len(o.effects.Actions) > 0 && !o.full() {
+	if o.isSpent(g) && len(o.effects.Actions) > 0 && !o.full() {
 		o.bury(g)
 	}
 	o.settle(g)

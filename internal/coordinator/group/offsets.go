@@ -53,6 +53,9 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 			o.moveToName(g, key, e.topic)
 		}
 	}
+	if len(entries) > 0 {
+		o.noteReset(g)
+	}
 	o.saveMissed()
 	o.reply(call, response)
 	return o.finish()
@@ -75,12 +78,12 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return nil, kafka.ErrGroupIDNotFound
 	case g == nil:
 		return nil, kafka.ErrIllegalGeneration
-	case g.phase == empty && r.Generation < 0:
+	case g.acceptsAsOutsider(r):
 		return g, kafka.ErrNone
 	case r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil:
 		return nil, kafka.ErrUnknownMemberID // only members commit while there are any
 	case g.consumer != nil:
-		return g, o.consumers.checkCommit(g, r) // writeOffsets judges each partition
+		return g, o.checkSender(g, r) // writeOffsets judges each partition
 	}
 	m, code := o.identify(g, r.MemberID, r.InstanceID)
 	switch {

@@ -24,3 +24,18 @@ func (c *Consumers) DescribeStreams(name string) Read[groupconsumer.StreamsDescr
 }
 
 func (g *group) isStreams() bool { return g.consumer != nil && g.consumer.IsStreams() }
+
+// acceptsAsOutsider reports whether a commit without an epoch may pass because the group is empty. A streams member that
+// was fenced also commits without an epoch, but with its member id.
+func (g *group) acceptsAsOutsider(r *CommitRequest) bool {
+	return g.phase == empty && r.Generation < 0 && (r.MemberID == "" || !g.isStreams())
+}
+
+// noteReset ends the wait of an empty streams group for its deleted topics, after a tool has set its offsets.
+func (o *operation) noteReset(g *group) {
+	if g.isStreams() && g.phase == empty {
+		d := o.beginConsumerCall(g)
+		g.consumer.EndWait(d.step)
+		d.end()
+	}
+}

@@ -143,14 +143,19 @@ func (o *operation) sweepGroup(g *group) bool {
 			o.sweepKept(g, tp, c)
 		}
 	}
-	if o.sweep.expire && g.isSpent() {
+	if o.sweep.expire && o.isSpent(g) {
 		o.bury(g)
 	}
 	o.settle(g)
 	return true
 }
 
-func (g *group) isSpent() bool { return g.phase == empty && len(g.offsets)+len(g.pending) == 0 }
+// isSpent reports whether the group may be deleted. A streams group stays as long as its offsets would, because it must refuse
+// the commits of fenced members, and may be waiting for a deleted topic.
+func (o *operation) isSpent(g *group) bool {
+	isKept := g.isStreams() && o.expiry-g.since < millis(o.settings.OffsetRetention)
+	return g.phase == empty && len(g.offsets)+len(g.pending) == 0 && !isKept
+}
 
 // sweepKept is the regular sweep of an offset whose topic is not known to be gone.
 func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {

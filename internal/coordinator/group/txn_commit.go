@@ -79,11 +79,11 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 		return nil, kafka.ErrGroupIDNotFound
 	case g == nil:
 		return nil, kafka.ErrIllegalGeneration
-	case r.Generation < 0 && (g.phase == empty || r.MemberID == "" && r.InstanceID == nil):
+	case g.acceptsAsOutsider(r), r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil:
 		return g, kafka.ErrNone
 	case g.consumer != nil:
 		// Accept or reject all partitions together, because the transaction's output may derive from any of them.
-		return g, o.consumers.checkCommit(g, r, r.Topics...)
+		return g, o.checkSender(g, r, r.Topics...)
 	}
 	if _, code := o.identify(g, r.MemberID, r.InstanceID); code != kafka.ErrNone {
 		return nil, code

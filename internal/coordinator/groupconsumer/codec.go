@@ -28,6 +28,7 @@ const (
 	tagUserGroups = 10_001 // in a member metadata record: the groups in the member's token
 	tagProcess    = 10_002 // in a member metadata record: the process and the endpoint of a streams member
 	tagShutdown   = 10_000 // in a group record: a member has asked the streams application to stop
+	tagRun        = 10_001 // in a group record: the run of a streams group
 	tagEpochs     = 10_000 // in an assignment record: the epoch of each partition of a topic
 	tagOwned      = 10_001 // in an assignment record: the member has reported owning the partitions that it must revoke
 )
@@ -86,29 +87,45 @@ func readTags(r *bin.Reader, read func(tag int64) bool) {
 	}
 }
 
+// runBytes is the size of the field tagRun, with its tag and length.
+const runBytes = 20
+
 func (g *Group) record() effect.Record {
-	dst := bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch)
+	var tags []byte
+	count := uint32(0)
 	if g.streams != nil && g.streams.isShutDown {
-		dst = appendTag(bin.AppendUvarint(dst, 1), tagShutdown, []byte{1})
-	} else {
-		dst = bin.AppendUvarint(dst, 0)
+		tags = appendTag(tags, tagShutdown, []byte{1})
+		count++
 	}
-	return effect.Record{Key: g.name.key(keyGroup, ""), Value: dst}
+	if g.streams != nil && g.streams.storedRun != (run{}) {
+		r := g.streams.storedRun
+		payload := bin.AppendInt64(bin.AppendInt8(nil, int8(r.phase)), int64(r.topics.ids))
+		tags = appendTag(tags, tagRun, bin.AppendInt64(payload, int64(r.topics.heldUntil)))
+		count++
+	}
+	dst := bin.AppendUvarint(bin.AppendInt32(bin.AppendInt16(nil, version), g.epoch), count)
+	return effect.Record{Key: g.name.key(keyGroup, ""), Value: append(dst, tags...)}
 }
 
 // storedGroup is the value of a group record.
 type storedGroup struct {
 	epoch      int32
 	isShutDown bool
+	run        run
 }
 
 func readGroup(r *bin.Reader) *storedGroup {
 	g := &storedGroup{epoch: r.Int32()}
 	readTags(r, func(tag int64) bool {
-		if tag == tagShutdown {
+		switch tag {
+		case tagShutdown:
 			g.isShutDown = r.Int8() != 0
+		case tagRun:
+			g.run = run{phase: runPhase(r.Int8()), topics: fingerprint{ids: uint64(r.Int64()), heldUntil: kafka.Timestamp(r.Int64())}}
+		default:
+			return false
 		}
-		return tag == tagShutdown
+		return true
 	})
 	return g
 }

@@ -26,7 +26,7 @@ func (g *Group) State() State {
 		return Empty
 	case g.streams.status() != streamstopology.Ready:
 		return NotReady
-	case g.isTargetPending():
+	case g.isTargetPending(), g.streams.waitsForMemory():
 		return Assigning
 	case g.offTarget > 0:
 		return Reconciling

@@ -26,6 +26,8 @@
 //  8. A rejected request writes nothing, and the records of a step fit into Step.Room.
 //  9. The members of one process hold a task at most once between them, in any roles. Only a member that is changing
 //     the task's role has both.
+//  10. A streams member commits nothing if an internal topic was deleted after it got its tasks. Package group has the search
+//     that checks this.
 //
 // model_test.go checks invariants 1 to 6 and 9 with simulated clients, lost replies and failovers, and shows that a
 // planted violation of each invariant is detected.
@@ -47,7 +49,8 @@
 //     reconciled.
 //   - DescribeGroups also describes these groups, using the closest state of a classic group.
 //   - An empty streams group accepts another topology. Streams groups have no warm-up tasks and no client tags.
-//   - If an internal topic of a running streams application is deleted, it is not created again, and the members keep their tasks.
+//   - If an internal topic of a running streams application is deleted, the members are removed, and it is not created again.
+//   - An empty streams group refuses a commit that names a member. Without offsets, it stays until their retention has passed.
 //   - The shutdown of a streams application ends after a session timeout, and not only when its group is empty.
 //
 // # File map
@@ -71,5 +74,5 @@
 //	codec.go       the record formats
 //	replay.go      loading groups from the log
 //	tasks.go       tasks as partitions, and the rules for standby tasks
-//	streams*.go    the topology and the heartbeat of a streams group, its request, its job and its descriptions
+//	streams*.go    the topology and the heartbeat of a streams group, its request, its job, its descriptions and its deleted topics
 package groupconsumer

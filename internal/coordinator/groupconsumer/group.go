@@ -213,6 +213,7 @@ func (g *Group) remove(s *Step, m *member) bool {
 	g.plan.matched = nil
 	if g.streams != nil {
 		g.streams.isShutDown, g.streams.endpoints = false, endpointMap{}
+		g.streams.endRun(s)
 	}
 	s.Write(g.record())
 	return true
@@ -237,6 +238,8 @@ func (g *Group) Next() (at kafka.Timestamp, ok bool) {
 // Tick removes the members whose session has expired or that did not revoke their partitions in time. Afterwards,
 // Next returns a time after s.Now. If Tick returns a job, the caller must run the job and pass the result to Adopt.
 func (g *Group) Tick(s *Step) *Job {
+	g.watchTopics(s)
+	isFenced := g.streams.isFenced()
 	for len(g.members) > 0 && g.deadlines[0].due() <= s.Now {
 		m := g.deadlines[0]
 		switch {
@@ -245,7 +248,7 @@ func (g *Group) Tick(s *Step) *Job {
 		case !g.remove(s, m):
 			g.deadlines.postpone(m, s.Now+1)
 		default:
-			g.noteExpiry(s, m)
+			g.noteExpiry(s, m, isFenced)
 		}
 	}
 	return g.startJob(s)

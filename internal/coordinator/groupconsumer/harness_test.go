@@ -30,9 +30,10 @@ func idOf(name string) (id kafka.TopicID) {
 
 func nameOf(id kafka.TopicID) string { return strings.TrimRight(string(id[:]), "\x00") }
 
-func (t topics) Topic(name string) (kafka.TopicID, int) { return idOf(name), t[name] }
-func (t topics) Names() iter.Seq[string]                { return slices.Values(slices.Sorted(maps.Keys(t))) }
-func (t topics) Racks(string) [][]string                { return nil }
+func (t topics) Topic(name string) (kafka.TopicID, int)    { return idOf(name), t[name] }
+func (t topics) Names() iter.Seq[string]                   { return slices.Values(slices.Sorted(maps.Keys(t))) }
+func (t topics) Undeletion(string) (bool, kafka.Timestamp) { return false, 0 }
+func (t topics) Racks(string) [][]string                   { return nil }
 
 func (t topics) Name(id kafka.TopicID) string {
 	if t[nameOf(id)] == 0 {
@@ -68,8 +69,8 @@ type shard struct {
 
 func newShard(t topics) *shard {
 	settings := Settings{MaxSize: math.MaxInt32, Assignors: []string{"uniform", "range"}, Upgrade: true}
-	return &shard{settings: settings, streams: StreamsSettings{Session: session, Interval: interval}, topics: t, now: 1_000_000,
-		current: true, writable: true, freeMemory: 1 << 40, g: New("g", 0)}
+	return &shard{settings: settings, streams: StreamsSettings{Session: session, Interval: interval, StoresRun: true}, topics: t,
+		now: 1_000_000, current: true, writable: true, freeMemory: 1 << 40, g: New("g", 0)}
 }
 
 func (c *shard) do(call func(s *Step)) {
@@ -149,7 +150,7 @@ func dump(g *Group) string {
 	var b strings.Builder
 	fmt.Fprintln(&b, g.epoch)
 	if g.streams != nil {
-		fmt.Fprintln(&b, g.streams.isShutDown, g.streams.topology.Subtopologies)
+		fmt.Fprintln(&b, g.streams.isShutDown, g.streams.storedRun, g.streams.topology.Subtopologies)
 	}
 	for _, m := range g.ordered() {
 		h := m.currentAssignment

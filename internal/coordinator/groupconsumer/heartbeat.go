@@ -181,6 +181,9 @@ func (g *Group) interval(s *Step, m *member) kafka.Timestamp {
 	if g.streams.status() == streamstopology.MissingSourceTopics { // A client waits two intervals for the topic, and then fails.
 		return configured
 	}
+	if g.streams.waitsForMemory() {
+		return configured
+	}
 	if g.streams.isDelayed() && s.Now < g.plan.notBefore { // A client logs a warning for each heartbeat until then.
 		return min(configured, g.plan.notBefore-s.Now+shortestInterval)
 	}

@@ -48,8 +48,10 @@ func (g *Group) noteNewTarget(s *Step) {
 }
 
 // noteExpiry records why Tick has removed member m.
-func (g *Group) noteExpiry(s *Step, m *member) {
+func (g *Group) noteExpiry(s *Step, m *member, isFenced bool) {
 	switch {
+	case isFenced:
+		g.note(s, clienthistory.Removed, m).Detail = "an internal topic of the topology was deleted"
 	case m.isExpelled:
 		g.note(s, clienthistory.Removed, m).Detail = RemovedForReset
 	case m.leftForRestart:

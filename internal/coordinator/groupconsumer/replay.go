@@ -133,6 +133,7 @@ func (p *Replay) Load(s *Step, name string) *Group {
 	if from.topology != nil {
 		g.streams = newStreams(from.topology)
 		g.streams.isShutDown, g.weight = stored.isShutDown, g.streams.weight()
+		g.streams.run, g.streams.storedRun = stored.run, stored.run
 	}
 	for _, m := range from.members() {
 		g.assignmentEpoch = max(g.assignmentEpoch, m.epoch)
@@ -154,6 +155,9 @@ func (p *Replay) Load(s *Step, name string) *Group {
 	g.epoch = max(g.epoch, g.assignmentEpoch)
 	if len(g.members) == 0 {
 		g.assignmentEpoch = g.epoch
+	}
+	if g.streams != nil {
+		g.restoreRun()
 	}
 	return g
 }

@@ -27,6 +27,8 @@ type Metadata interface {
 	// Name returns the name of the topic with the given id, or "" if the topic does not exist.
 	Name(id kafka.TopicID) string
 	Names() iter.Seq[string]
+	// Undeletion reports whether an existing topic was ever undeleted, and until when its retention is suspended, or 0.
+	Undeletion(name string) (isUndeleted bool, heldUntil kafka.Timestamp)
 	// Racks returns the racks of each partition's replicas, indexed by partition.
 	Racks(name string) [][]string
 	MayDescribe(who Caller, topic string) bool

@@ -14,6 +14,7 @@ type StreamsSettings struct {
 	Session, Interval kafka.Timestamp
 	InitialDelay      kafka.Timestamp // between the first member's join and the first assignment
 	Standbys          int
+	StoresRun         bool // the feature level allows the group's record to have its run
 }
 
 // streams is what a streams group (KIP-1071) has beside the state of a consumer group.
@@ -22,6 +23,8 @@ type streams struct {
 	indexes    map[string]int32 // of the subtopologies, by id
 	readers    map[string]int32 // the index of the subtopology that reads each topic
 	isShutDown bool             // a member has asked all members to stop
+	// storedRun is what the group's record has of run. It stays zero below the feature level for it.
+	run, storedRun run
 
 	// The remaining fields are kept only in memory.
 	isNew      bool                        // the first member has joined since the group was loaded
@@ -30,7 +33,9 @@ type streams struct {
 	createAt   kafka.Timestamp             // when the next attempt to create internal topics may begin
 	endpoints  endpointMap
 	// shutdownEnds is when every member has either heard of the shutdown or lost its session. A load leaves it 0.
-	shutdownEnds kafka.Timestamp
+	shutdownEnds   kafka.Timestamp
+	removesMembers bool // an internal topic was deleted, and the group has not been empty since
+	lacksMemory    bool // the last job's target did not fit into memory
 }
 
 func newStreams(topology *streamstopology.Topology) *streams {
@@ -77,6 +82,9 @@ func (x *streams) status() streamstopology.Status {
 // isDelayed reports whether a new group waits for its first assignment. x may be nil.
 func (x *streams) isDelayed() bool { return x != nil && x.isNew && x.resolution == nil }
 
+// waitsForMemory reports whether the group's target assignment does not fit into memory. x may be nil.
+func (x *streams) waitsForMemory() bool { return x != nil && x.lacksMemory }
+
 // IsStreams reports whether the group is a streams group.
 func (g *Group) IsStreams() bool { return g.streams != nil }
 
@@ -113,6 +121,9 @@ func (g *Group) renewedFor(s *Step, r *Request) (*Group, *Refusal) {
 	if r.IsStreams() {
 		next.streams = newStreams(r.streams.topology)
 		next.streams.isNew, next.plan.notBefore, next.weight = true, s.Now+s.Streams.InitialDelay, next.streams.weight()
+		if no := g.passRun(s, next.streams); no != nil {
+			return nil, no
+		}
 	}
 	if s.exceedsMemory(next.weight - g.weight) {
 		return nil, memoryLimit()
@@ -148,6 +159,10 @@ func (r *StreamsReply) NotCreated(why string) {
 // StreamsHeartbeat is Heartbeat for a StreamsGroupHeartbeat request. g must be the result of For.
 func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, after effect.Seq, no *Refusal) {
 	x := g.streams
+	g.watchTopics(s)
+	if x.isFenced() {
+		return nil, 0, fencedHeartbeat(r)
+	}
 	if r.streams.q.ShutdownApplication && !x.isShutDown && !s.Writable {
 		return nil, 0, Unwritable()
 	}
@@ -159,6 +174,7 @@ func (g *Group) StreamsHeartbeat(s *Step, r *Request) (reply *StreamsReply, afte
 		return nil, 0, no
 	}
 	g.updateShutdown(s, r.streams.q.ShutdownApplication)
+	g.saveRun(s)
 	reply = &StreamsReply{Response: wire.NewStreamsGroupHeartbeatResponse()}
 	reply.Response.MemberID, reply.Response.MemberEpoch, reply.Response.Status = r.id, r.q.MemberEpoch, g.statuses()
 	if r.q.MemberEpoch < 0 {
@@ -229,6 +245,10 @@ func (g *Group) statuses() []wire.StreamsGroupHeartbeatResponseStatus {
 	}
 	if x.isDelayed() {
 		add(statusDelayed, "the group waits for more members before its first assignment")
+	}
+	if x.lacksMemory {
+		add(statusDelayed, "the assignment does not fit into the coordinator's memory for groups: it tries again every second. "+
+			"Delete unused groups, or use topics with fewer partitions")
 	}
 	if x.status() != streamstopology.Ready {
 		add(int8(x.status()), x.resolution.Detail)

@@ -72,10 +72,11 @@ func (g *Group) asConsumers(s *Step) []*member {
 	return members
 }
 
-// StreamsDescription is a group's entry of a StreamsGroupDescribe response, for a client that may describe all Topics.
+// StreamsDescription is a group's entry of a StreamsGroupDescribe response, for a client that may describe all topics of
+// the Topology. That is nil if Group has an error.
 type StreamsDescription struct {
-	Group  wire.StreamsGroupDescribeResponseGroup
-	Topics []string
+	Group    wire.StreamsGroupDescribeResponseGroup
+	Topology *streamstopology.Topology
 }
 
 // DescribeStreams describes a streams group. A member's assignment leaves out what it is still revoking.
@@ -99,7 +100,7 @@ func (g *Group) DescribeStreams() StreamsDescription {
 		}
 		d.Members = append(d.Members, one)
 	}
-	return StreamsDescription{Group: d, Topics: x.topology.Topics()}
+	return StreamsDescription{Group: d, Topology: x.topology}
 }
 
 // endpointMap tells the members which endpoint answers interactive queries for which partitions.

@@ -1,8 +1,6 @@
 package groupconsumer
 
 import (
-	"slices"
-
 	"holdfast/internal/coordinator/groupassignor"
 	"holdfast/internal/coordinator/streamstopology"
 )
@@ -40,14 +38,6 @@ func (j *Job) assignTasks(metadata Metadata) *Result {
 	return result
 }
 
-// hasRun reports whether the streams group's current members have been given tasks. After a load, only their targets show that.
-func (g *Group) hasRun() bool {
-	if r := g.streams.resolution; r != nil && len(r.Subtopologies) > 0 {
-		return true
-	}
-	return slices.ContainsFunc(g.deadlines, func(m *member) bool { return len(m.target) > 0 })
-}
-
 func byRole(list []partition) (tasks groupassignor.Tasks) {
 	for _, p := range list {
 		if isStandby(p) {
@@ -61,6 +51,10 @@ func byRole(list []partition) (tasks groupassignor.Tasks) {
 
 // adoptResolution makes a job's view of the topics the one that heartbeats report.
 func (g *Group) adoptResolution(s *Step, resolution *streamstopology.Resolution) {
+	if resolution.Status == streamstopology.Ready && !g.streams.lacksMemory {
+		g.beginRun(s)
+	}
+	g.saveRun(s)
 	if g.streams.status() != resolution.Status {
 		g.changedAt = s.Now
 	}

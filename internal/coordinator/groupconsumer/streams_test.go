@@ -375,3 +375,19 @@ func TestStreams_RefusalsChangeNothing(t *testing.T) {
 		a.want(says, fmt.Sprint(dump(a.g), len(a.batches)), before)
 	}
 }
+
+func TestStreams_AnAssignmentThatDoesNotFitWaitsForMemory(t *testing.T) {
+	a := newApplication(t)
+	a.topics = topics{"t-a": 2, changelog: 2}
+	x := a.start(streamsJoin("a", "P"))
+	a.run()
+	a.want("without a source topic", x.statuses(), "[1]")
+	a.topics["t-b"], a.freeMemory = 2, 0
+	a.do(func(s *Step) { a.g.MetadataChanged(s, []string{"t-b"}) })
+	a.run()
+	a.want("without memory", fmt.Sprint(x.statuses(), len(x.tasks), a.g.State()), "[5] 0Assigning")
+	a.want("the status names the cause", strings.Contains(fmt.Sprint(x.last.Response.Status), "memory"), true)
+	a.freeMemory = 1 << 20
+	a.run()
+	a.want("with memory", fmt.Sprint(x.statuses(), len(x.tasks), a.g.State()), "[] 4Stable")
+}

@@ -43,6 +43,10 @@ func (p *targetState) schedule(at kafka.Timestamp) {
 // MetadataChanged schedules a new target assignment if a metadata change may affect the group. `topics` lists the
 // topics that were created, deleted or given more partitions. A nil list means that ACLs have changed.
 func (g *Group) MetadataChanged(s *Step, topics []string) {
+	if slices.ContainsFunc(topics, g.streams.uses) {
+		g.watchTopics(s)
+		g.saveRun(s)
+	}
 	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 || g.streams.uses(t) })
 	if subscribed || len(g.patterns) > 0 || topics == nil && g.classics > 0 {
 		g.plan.outdated = true
@@ -107,7 +111,7 @@ func (g *Group) startJob(s *Step) *Job {
 	}
 	if g.streams != nil {
 		g.streams.standbys = s.Streams.Standbys
-		job.topology, job.standbys, job.hasRun = g.streams.topology, s.Streams.Standbys, g.hasRun()
+		job.topology, job.standbys, job.hasRun = g.streams.topology, s.Streams.Standbys, g.streams.run.phase != notStarted
 	}
 	return job
 }
@@ -141,16 +145,18 @@ func (g *Group) Adopt(s *Step, r *Result) {
 		return
 	}
 	moves, more := g.targetChanges(r)
-	if !s.Writable || s.exceedsMemory(more) {
+	isTooLarge := s.Writable && s.exceedsMemory(more)
+	if g.streams != nil && s.Writable {
+		g.streams.lacksMemory = isTooLarge
+		g.adoptResolution(s, r.resolution)
+	}
+	if !s.Writable || isTooLarge {
 		g.plan.notBefore = s.Now + retryAfter
 		g.plan.wanted, g.plan.outdated, g.plan.at = true, true, g.plan.notBefore
 		return
 	}
 	if len(moves) > 0 && !g.isTargetPending() {
 		g.noteNewTarget(s)
-	}
-	if g.streams != nil {
-		g.adoptResolution(s, r.resolution)
 	}
 	raise := len(moves) > 0 && (g.plan.known || !g.Plants(mutantNoRaiseAfterLoad))
 	epoch := g.epoch

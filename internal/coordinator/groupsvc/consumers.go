@@ -59,8 +59,9 @@ func (s surroundings) Timing(name string) (session, interval time.Duration) {
 
 // Streams implements group.Surroundings.
 func (s surroundings) Streams(name string) groupconsumer.StreamsSettings {
-	g := s.m.c.settings().StreamsGroupInForce(s.m.c.o.Image().Config(meta.GroupResource(name)))
+	image := s.m.c.o.Image()
+	g := s.m.c.settings().StreamsGroupInForce(image.Config(meta.GroupResource(name)))
 	millis := func(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
 	return groupconsumer.StreamsSettings{Session: millis(g.SessionTimeout), Interval: millis(g.HeartbeatInterval),
-		InitialDelay: millis(g.InitialDelay), Standbys: g.Standbys}
+		InitialDelay: millis(g.InitialDelay), Standbys: g.Standbys, StoresRun: image.FeatureLevel() >= meta.LevelRelease090}
 }

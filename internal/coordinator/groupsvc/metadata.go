@@ -58,6 +58,12 @@ func (m metadata) Names() iter.Seq[string] {
 	}
 }
 
+// Undeletion implements groupconsumer.Metadata.
+func (m metadata) Undeletion(name string) (isUndeleted bool, heldUntil kafka.Timestamp) {
+	t := m.image.TopicByName(name)
+	return t.Restored, t.HeldUntil
+}
+
 // Racks implements groupconsumer.Metadata.
 func (m metadata) Racks(name string) [][]string {
 	partitions := m.image.TopicByName(name).Partitions

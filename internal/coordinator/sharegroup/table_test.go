@@ -26,6 +26,7 @@ func (m topics) Topic(name string) (kafka.TopicID, int) {
 }
 func (topics) Name(id kafka.TopicID) string                  { return string(id[:1]) }
 func (topics) Names() iter.Seq[string]                       { return nil }
+func (topics) Undeletion(string) (bool, kafka.Timestamp)     { return false, 0 }
 func (topics) Racks(string) [][]string                       { return nil }
 func (topics) MayDescribe(groupconsumer.Caller, string) bool { return true }
 

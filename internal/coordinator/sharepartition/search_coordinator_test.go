@@ -25,6 +25,7 @@ type oneTopic struct{}
 func (oneTopic) Topic(string) (kafka.TopicID, int)               { return topicID, 1 }
 func (oneTopic) Name(kafka.TopicID) string                       { return "jobs" }
 func (oneTopic) Names() iter.Seq[string]                         { return nil }
+func (oneTopic) Undeletion(string) (bool, kafka.Timestamp)       { return false, 0 }
 func (oneTopic) Racks(string) [][]string                         { return nil }
 func (oneTopic) MayDescribe(groupconsumer.Caller, string) bool   { return true }
 func (oneTopic) Moment() effect.Moment                           { return effect.Moment{Current: true} }

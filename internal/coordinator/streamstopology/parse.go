@@ -74,7 +74,7 @@ func (t *Topology) collectTopics() *Refusal {
 		used := slices.Concat(s.SourceTopics, s.RepartitionSinkTopics, names(s.RepartitionSourceTopics), names(s.StateChangelogTopics))
 		t.topics = append(t.topics, used...)
 	}
-	t.topics = slices.Clone(sortedSet(t.topics))
+	t.topics, t.internal = slices.Clone(sortedSet(t.topics)), internalTopicsOf(t.Subtopologies)
 	if len(t.topics) > MaxTopics {
 		return invalid("the topology has %d topics, and at most %d are allowed: split the application", len(t.topics), MaxTopics)
 	}

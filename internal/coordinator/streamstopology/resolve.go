@@ -30,20 +30,22 @@ type Resolution struct {
 	// count. A replication factor of -1 means the default.
 	Create []wire.TopicInfo
 
-	counts  map[string]int32
-	waiting []Resolved // the subtopologies that wait for the topics in Create
+	counts map[string]int32
 }
 
-// AfterStart returns the resolution for an application that has already run. An internal topic that it lacks was deleted, and an
-// empty one would lose its state. The tasks stay, so that stores in memory survive until the topic is back.
+// AfterStart returns the resolution for an application that has already run. An internal topic that it lacks was deleted, and
+// is not created again.
 func (r *Resolution) AfterStart() *Resolution {
 	if r.Status != MissingInternalTopics {
 		return r
 	}
-	deleted := failed(r.Status, "the internal topics %s were deleted while the application ran: bring them back with `holdfast topic "+
-		"undelete`, or stop all instances until the group is empty, to start without their records", summary(names(r.Create)))
-	deleted.Subtopologies = r.waiting
-	return deleted
+	return &Resolution{Status: r.Status, Detail: DeletedDetail(names(r.Create))}
+}
+
+// DeletedDetail tells an application how to end the wait for its deleted internal topics.
+func DeletedDetail(topics []string) string {
+	return fmt.Sprintf("the internal topics %s were deleted while the application ran: bring them back with `holdfast topic undelete`. "+
+		"If the deletion is final, stop all instances, and run kafka-streams-application-reset with --input-topics", summary(topics))
 }
 
 // Resolved describes the tasks of one subtopology. Task p reads partition p of each input that has it.
@@ -70,7 +72,7 @@ func Resolve(t *Topology, partitionCount func(topic string) (int32, bool)) *Reso
 		return failed(IncorrectlyPartitionedTopics, "the topology has %d tasks, and at most %d are allowed: use topics with fewer "+
 			"partitions, or split the application", tasks, MaxTasks)
 	}
-	return cmp.Or(r.countChangelogs(list), r.checkInternalTopics(list), &Resolution{Subtopologies: list, counts: r.counts})
+	return cmp.Or(r.countChangelogs(list), r.checkInternalTopics(), &Resolution{Subtopologies: list, counts: r.counts})
 }
 
 func failed(status Status, format string, args ...any) *Resolution {
@@ -239,7 +241,7 @@ func (r *resolver) countChangelogs(list []Resolved) *Resolution {
 }
 
 // checkInternalTopics returns a failure if an internal topic has the wrong count or does not exist.
-func (r *resolver) checkInternalTopics(list []Resolved) *Resolution {
+func (r *resolver) checkInternalTopics() *Resolution {
 	var create []wire.TopicInfo
 	for _, s := range r.Subtopologies {
 		for _, topic := range slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics) {
@@ -260,6 +262,6 @@ func (r *resolver) checkInternalTopics(list []Resolved) *Resolution {
 	create = slices.CompactFunc(create, func(a, b wire.TopicInfo) bool { return a.Topic == b.Topic })
 	failure := failed(MissingInternalTopics, "the internal topics %s do not exist yet: the broker keeps trying to create them, and "+
 		"tells the cause of each failure to the member that has asked", summary(names(create)))
-	failure.Create, failure.waiting = create, list
+	failure.Create = create
 	return failure
 }

@@ -23,9 +23,10 @@ type Topology struct {
 	Epoch         int32
 	Subtopologies []Subtopology // sorted by id, as strings
 
-	encoded string
-	topics  []string
-	weight  int
+	encoded  string
+	topics   []string
+	internal []string
+	weight   int
 }
 
 // Equal reports whether both topologies have the same epoch and content. Either may be nil.
@@ -35,6 +36,43 @@ func (t *Topology) Equal(other *Topology) bool {
 
 // Topics returns the sorted names of all topics that the topology reads or writes. The caller must not change them.
 func (t *Topology) Topics() []string { return t.topics }
+
+// InternalTopics returns the sorted names of the repartition topics and changelogs. The caller must not change them.
+func (t *Topology) InternalTopics() []string { return t.internal }
+
+func internalTopicsOf(subtopologies []Subtopology) (list []string) {
+	for _, s := range subtopologies {
+		list = append(list, names(slices.Concat(s.RepartitionSourceTopics, s.StateChangelogTopics))...)
+	}
+	return sortedSet(list)
+}
+
+// Role is what a topic is to a topology.
+type Role string
+
+// These are the roles of a topic.
+const (
+	Source      Role = "source topic"
+	Repartition Role = "repartition topic"
+	Changelog   Role = "changelog"
+)
+
+// RoleOf returns "" if the topology does not have the topic. An input that also serves as a changelog is a Changelog.
+func (t *Topology) RoleOf(topic string) Role {
+	if _, isUsed := slices.BinarySearch(t.topics, topic); !isUsed {
+		return ""
+	}
+	role := Repartition
+	for _, s := range t.Subtopologies {
+		if slices.Contains(names(s.StateChangelogTopics), topic) {
+			return Changelog
+		}
+		if slices.Contains(s.SourceTopics, topic) {
+			role = Source
+		}
+	}
+	return role
+}
 
 // Weight returns an estimate of the topology's memory in bytes, including that of one Resolution.
 func (t *Topology) Weight() int { return t.weight }

@@ -40,6 +40,7 @@ func (a *API) offsetCommit(r *Request, q *wire.OffsetCommitRequest) (*Reply, Pen
 	from := connectionOf(r)
 	if q.Generation < 0 && q.MemberID == mirrorcall.FailbackMember {
 		from = "" // Like a mirror's offsets, these are no position that a consumer has kept from an earlier log.
+		accepted.MemberID = ""
 	}
 	g := a.newGrouped(r, 1, a.settings().OffsetsCommitTimeout)
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {

@@ -11,12 +11,15 @@ package api
 //   - ConsumerGroupDescribe and DescribeGroups also describe a streams group, with the partitions of its active tasks.
 
 import (
+	"context"
 	"math"
 
 	"holdfast/internal/coordinator/groupconsumer"
 	"holdfast/internal/coordinator/groupsvc"
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/security/access"
 )
 
@@ -35,8 +38,8 @@ func streamsGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 		for i, p := range parts {
 			one := wire.StreamsGroupDescribeResponseGroup{Group: q.Groups[i], ErrorCode: int16(p.Code)}
 			if d, isDescribed := p.Value.(groupconsumer.StreamsDescription); isDescribed && p.Code == kafka.ErrNone {
-				if no := a.topologyRefusal(&g.request, d.Topics); no != nil {
-					one.ErrorCode, one.ErrorMessage = int16(no.Code), new(needsWholeTopology(r.Conn))
+				if no := a.descriptionRefusal(&g.request, &d); no != nil {
+					one.ErrorCode, one.ErrorMessage = int16(no.Code), &no.Why
 				} else {
 					one = d.Group
 				}
@@ -52,4 +55,32 @@ func streamsGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 		}
 		return &out
 	}, tickets...)
+}
+
+// descriptionRefusal returns nil if the client may describe all topics of the group. The refusal names none of them.
+func (a *API) descriptionRefusal(r *Request, d *groupconsumer.StreamsDescription) *groupconsumer.Refusal {
+	if d.Topology == nil {
+		return nil
+	}
+	no := a.topologyRefusal(r, d.Topology.Topics())
+	if no != nil {
+		no.Why = needsWholeTopology(r.Conn)
+	}
+	return no
+}
+
+// streamsTopology handles streamstopology.Operation.
+func (a *API) streamsTopology(ctx context.Context, r *Request, q streamstopology.Query) (none streamstopology.Stored, _ error) {
+	outcome := groupsvc.Await(ctx, func(w *purgatory.Waiter) *groupsvc.Ticket { return a.o.Coord.DescribeStreams(w, q.Group) })
+	if outcome.Code != kafka.ErrNone {
+		return none, outcome.Code
+	}
+	d, _ := outcome.Value.(groupconsumer.StreamsDescription)
+	if d.Topology == nil {
+		return none, nil
+	}
+	if no := a.descriptionRefusal(r, &d); no != nil {
+		return none, refusalf(no.Code, "%s", no.Why)
+	}
+	return streamstopology.Stored{Topology: d.Topology.Append(nil)}, nil
 }

@@ -4,6 +4,7 @@ package api
 // table_rows.go explains the columns, and dispatch.go applies them.
 
 import (
+	"holdfast/internal/coordinator/streamstopology"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/erasure"
 	"holdfast/internal/copying/mirrorcall"
@@ -363,6 +364,15 @@ func ownOperations() []ownOperation {
 
 		own(operation.Intend, (*API).intend, rules[operation.Intent, operation.None]{
 			runs: atController, audit: byCommand, needs: []need[operation.Intent]{{permission: altersCluster}}}),
+
+		// It needs the permissions of StreamsGroupDescribe.
+		own(streamstopology.Operation, (*API).streamsTopology, rules[streamstopology.Query, streamstopology.Stored]{
+			bytesMax: 256 << 10, wait: groupWait, runs: atCoordinator, audit: reads,
+			needs: []need[streamstopology.Query]{
+				{permission: permission{op: access.Describe, resource: access.Group},
+					on: func(q streamstopology.Query) string { return q.Group }},
+			},
+			needsByID: []permission{{"Topics", access.Describe, access.Topic, 0}}}),
 
 		// It needs the permissions of a commit, with which the client could skip those records anyway.
 		own(operation.AcceptMissed, (*API).acceptMissed, rules[operation.Missed, operation.None]{

@@ -1,17 +1,21 @@
 package clients_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/streamstopology"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -157,10 +161,12 @@ func TestStreamsGroup_DoesNotReplaceAChangelogThatIsDeletedWhileItRuns(t *testin
 		f.CreateTopic(f.Admin, "orders", 1, 3)
 		m := joinWords(f, "orders")
 		id := brokertest.SoftDelete(t, f.Admin, "words-changelog")
-		m.AwaitSays("status 3", "topic undelete")
+		m.AwaitSays("UNKNOWN_MEMBER_ID")
 		f.Coordinator(f.Admin, "words").Kill(1)
-		m.AwaitTasks("0_0 1_0").Run(time.Minute)
+		m = brokertest.NewStreamsMember(t, f.Admin, "words", "restarted", "orders")
 		m.AwaitSays("status 3", "topic undelete")
+		m.Run(time.Minute)
+		m.AwaitTasks("").AwaitSays("status 3", "topic undelete")
 		brokertest.UndeleteAs(t, f.Admin, id, "words-changelog")
 		m.Run(time.Minute)
 		if m.Says != "" || m.Tasks() != "0_0 1_0" {
@@ -231,6 +237,10 @@ func TestStreamsGroup_UnderEnforcedACLs(t *testing.T) {
 			q := &kmsg.StreamsGroupDescribeRequest{Groups: []string{"words"}}
 			got := brokertest.Request[*kmsg.StreamsGroupDescribeResponse](t, c, q)
 			brokertest.WantCode(t, "StreamsGroupDescribe", kafka.ErrorCode(got.Groups[0].ErrorCode), want)
+			stored, err := ops.Do(t.Context(), c, time.Minute, streamstopology.Operation, streamstopology.Query{Group: "words"})
+			if isTold := len(stored.Topology) > 0; isTold != (want == kafka.ErrNone) || !errors.Is(err, kerr.ErrorForCode(int16(want))) {
+				t.Errorf("the topology has %d bytes and the error %v, want the error %v", len(stored.Topology), err, want)
+			}
 		}
 	})
 }

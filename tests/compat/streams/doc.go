@@ -5,6 +5,7 @@
 // that the word was written, and if the store that queryMetadataForKey names has that number.
 //
 //	exact_test.go        exact counts under enforced ACLs: through kills, after a promotion and after a restore
+//	undelete_test.go     no input is lost if the repartition topic is deleted and undeleted
 //	restart_test.go      static members keep their tasks in a rolling restart; the pause beside Apache Kafka's
 //	commands_test.go     a group changes its protocol and keeps its offsets; Kafka's tool, holdfast group and the lag metrics
 //	kafka_test.go        Apache Kafka's own tests of streams groups

@@ -64,9 +64,10 @@ func (s *shop) within() context.Context {
 // writeRound writes each word under the key of another one, so that the application has to repartition it.
 func (s *shop) writeRound(ctx context.Context) error {
 	var records []*kgo.Record
+	round := []kgo.RecordHeader{{Key: "round", Value: strconv.AppendInt(nil, s.rounds.Load(), 10)}}
 	for i, word := range vocabulary {
 		key := vocabulary[(i+int(s.rounds.Load()))%len(vocabulary)]
-		records = append(records, &kgo.Record{Topic: words, Key: []byte(key), Value: []byte(word)})
+		records = append(records, &kgo.Record{Topic: words, Key: []byte(key), Value: []byte(word), Headers: round})
 	}
 	err := s.client.ProduceSync(ctx, records...).FirstErr()
 	if err == nil {
