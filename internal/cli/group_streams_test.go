@@ -34,3 +34,34 @@ func TestGroup_AStreamsGroupIsAnOrdinaryGroup(t *testing.T) {
 	c.run("group delete words --yes").want(t, 0)
 	c.run("group describe words").want(t, 1)
 }
+
+func TestTopic_PlansNameStreamsGroups(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, brokertest.LoopbackOptions{Set: append([]string{"group.streams.session.timeout.ms=600000",
+		"group.streams.initial.rebalance.delay.ms=0"}, quickGroups...)})
+	c.run("topic create orders other -p 1").want(t, 0)
+	hf(t, "a\n", "produce", "orders", "-b", c.Addresses[0]).want(t, 0)
+	m := brokertest.NewStreamsMember(t, c.Client, "words", "thread-1", "orders").AwaitTasks("0_0 1_0")
+	const uses = "the streams group words uses it as a "
+	for line, role := range map[string]string{
+		"topic delete words-repartition":                          "repartition topic",
+		"topic trim orders -o end":                                "source topic",
+		"topic alter words-changelog --set cleanup.policy=delete": "changelog",
+		"topic alter orders -p 2":                                 "source topic, and cannot run with the new partitions",
+	} {
+		c.run(line+" --dry-run").want(t, 0, uses+role)
+	}
+
+	m.Leave()
+	for _, line := range []string{"topic alter other orders -p 2 --set retention.ms=-1", "topic add-partitions orders -n 1"} {
+		c.run(line).want(t, 2, "stop the streams group words", "--yes")
+	}
+	c.run("topic alter other orders words-repartition words-changelog -p 2").want(t, 0, uses+"changelog", "partitions: 1 -> 2")
+	c.run("topic add-partitions other -n 1").want(t, 0, "partitions: 2 -> 3")
+	c.run("topic add-partitions orders -n 1 --yes").want(t, 0, "partitions: 2 -> 3")
+
+	// After a reset of the application, its internal topics are created with any count.
+	c.run("topic delete words-repartition words-changelog --yes").want(t, 0)
+	c.run("topic add-partitions orders -n 1").want(t, 0, uses+"source topic", "partitions: 3 -> 4")
+	m.AwaitTasks("0_0 0_1 0_2 0_3 1_0 1_1 1_2 1_3")
+}

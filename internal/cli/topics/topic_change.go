@@ -61,7 +61,7 @@ func (a *App) topicAlterCommand() *cobra.Command {
 	f.IntVarP(&o.partitions, "partitions", "p", 0, "new number of partitions; it can only grow")
 	f.IntVarP(&o.replicas, "replicas", "r", 0, "new number of replicas; copying takes a while")
 	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
-	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if the change deletes existing records")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if the change deletes records or stops a streams group")
 	for _, f := range []string{"append", "subtract"} {
 		a.CompleteFlag(cmd, f, completeSettings)
 	}
@@ -139,6 +139,9 @@ func (a *App) alterTopics(ctx context.Context, names []string, o TopicAlter, cha
 	}
 	a.warner().growth(growth)
 	if err := a.allowLosses(settings.Topics, o); err != nil {
+		return err
+	}
+	if err := a.confirmGrowth(growth.StoppedGroups(), o.yes || o.dryRun); err != nil {
 		return err
 	}
 	altered, grown, done := settings.Topics, growth.Topics, "would-alter"
@@ -252,10 +255,11 @@ func (a *App) topicAddPartitionsCommand() *cobra.Command {
 			if o.morePartitions < 1 {
 				return failure.Usagef("-n %d: expected the number of partitions to add", o.morePartitions)
 			}
-			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.alterTopics(ctx, args, o, nil) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.alterTopics(ctx, args, o, nil) })
 		})}
 	cmd.Flags().IntVarP(&o.morePartitions, "num", "n", 0, "how many partitions to add")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if the partitions stop a streams group")
 	_ = cmd.MarkFlagRequired("num")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)

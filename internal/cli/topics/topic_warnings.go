@@ -92,6 +92,7 @@ func (w warner) alteration(t plan.TopicAlteration) {
 			t.Unknown = nil // compactionText prints it.
 		}
 	}
+	w.streams(t.Topic, t.Streams)
 	w.gaps(t.Gaps)
 }
 
@@ -105,8 +106,24 @@ func (w warner) growth(g plan.Growth) {
 		for _, warning := range t.Skips {
 			w.warn("%s: %s", t.Topic, warning)
 		}
+		w.streams(t.Topic, t.Streams)
 	}
 	w.gaps(g.Gaps)
+}
+
+// confirmGrowth asks before new partitions stop a streams application. A script needs --yes, because they cannot be removed.
+func (a *App) confirmGrowth(stopped []string, yes bool) error {
+	if len(stopped) == 0 {
+		return nil
+	}
+	return a.Confirm(yes, fmt.Sprintf("The new partitions on %s stop the streams %s, and cannot be removed.",
+		a.Target, plan.GroupsText(stopped)))
+}
+
+func (w warner) streams(topic string, uses []plan.StreamsUse) {
+	for _, use := range uses {
+		w.warn("%s: %s", topic, use)
+	}
 }
 
 func (w warner) trim(t plan.Trim, force bool) {
@@ -119,6 +136,7 @@ func (w warner) trim(t plan.Trim, force bool) {
 		w.warn("%s. Without --force, the brokers refuse to delete what waits for a group", text)
 	}
 	w.unread(t.Topic, slices.DeleteFunc(slices.Clone(t.Unread), func(u plan.Unread) bool { return slices.Contains(t.Impact.Unread, u) }))
+	w.streams(t.Topic, t.Streams)
 	w.gaps(t.Gaps)
 }
 
@@ -135,6 +153,7 @@ func (w warner) deletion(d plan.Deletion) {
 			w.warn("%v", t.LikelyRefusal)
 		}
 		w.unread(t.Topic, t.Unread)
+		w.streams(t.Topic, t.Streams)
 	}
 	w.gaps(d.Gaps)
 }

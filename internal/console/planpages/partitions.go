@@ -45,7 +45,7 @@ func proposeGrowth(r *console.Request, f growthForm) (dialog.Proposal, error) {
 	t := g.Topics[0]
 	return dialog.Proposal{Plan: t, LossKinds: t.Kinds(), Unknown: g.Unknown, Unchecked: g.Unchecked,
 		Command: shell.Holdfast("topic alter", t.Topic).With("-p", total), Button: "Add the partitions",
-		Destructive: t.IsCompacted || len(t.Skips) > 0, Next: console.TopicURL(t.Topic) + "/partitions",
+		Destructive: t.IsCompacted || len(t.Skips)+len(g.StoppedGroups()) > 0, Next: console.TopicURL(t.Topic) + "/partitions",
 		Notice: fmt.Sprintf("Topic %s has %s.", t.Topic, units.Plural(total, "partition")),
 		Apply:  func() error { return plan.FirstError(g.Apply(r.Context())) }}, nil
 }

@@ -64,6 +64,7 @@ type TopicAlteration struct {
 	Waiting    RetentionWait // Waiting holds the groups that retention waits for after the change.
 	// DeletesEvicted is true if the change deletes the records that a tiered topic has only in its store.
 	DeletesEvicted bool
+	Streams        []StreamsUse // Streams is set if the change is destructive, or changes cleanup.policy.
 }
 
 // Expiry counts the existing records of a topic that retention will delete.
@@ -142,8 +143,8 @@ func AlterTopicsWithoutGroups(ctx context.Context, conn *ops.Conn, q AlterationR
 	return a, nil
 }
 
-// AddGroups adds to the plans which groups have not read the deleted records, and which new names in retention.groups have
-// no group. That needs all groups of the cluster, which are therefore read once for all plans.
+// AddGroups adds to the plans which groups have not read the deleted records, which streams groups use the topics, and which
+// new names in retention.groups have no group. That needs all groups of the cluster, which are therefore read once for all plans.
 func AddGroups(ctx context.Context, conn *ops.Conn, plans ...Alteration) {
 	var topics []*TopicAlteration
 	var expiries []*Expiry
@@ -168,6 +169,23 @@ func AddGroups(ctx context.Context, conn *ops.Conn, plans ...Alteration) {
 		if t.Expiry.Records > 0 {
 			t.addUnlistedGroups(may())
 		}
+	}
+	addStreamsGroups(ctx, conn, slices.DeleteFunc(topics, func(t *TopicAlteration) bool { return !t.concernsStreams() }))
+}
+
+func (a *TopicAlteration) concernsStreams() bool {
+	changesPolicy := slices.ContainsFunc(a.Configs, func(c kadm.AlterConfig) bool { return c.Name == PolicyKey })
+	return a.Refusal == nil && (changesPolicy || a.IsDestructive())
+}
+
+func addStreamsGroups(ctx context.Context, conn *ops.Conn, topics []*TopicAlteration) {
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Topic)
+	}
+	found := findStreamsGroups(ctx, conn, names, nil)
+	for _, t := range topics {
+		t.Streams, t.Unchecked = found.byTopic[t.Topic], append(t.Unchecked, found.unchecked...)
 	}
 }
 

@@ -109,7 +109,7 @@ func TestApply_IsNotStoppedByGaps(t *testing.T) {
 		return nil, nil, false
 	})
 	trim, d, changes := c.planAll()
-	if trim.Unknown == nil || d.Unknown == nil || len(trim.Unchecked) != 1 || len(d.Unchecked) != 1 || !d.Undo.IsFinal() {
+	if trim.Unknown == nil || d.Unknown == nil || len(trim.Unchecked) != 2 || len(d.Unchecked) != 2 || !d.Undo.IsFinal() {
 		t.Errorf("trim: %+v\ndeletion: %+v", trim, d)
 	}
 	for _, apply := range changes {

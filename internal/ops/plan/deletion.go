@@ -56,7 +56,8 @@ type TopicDeletion struct {
 	Named         []string // Named holds the groups in the topic's retention.groups.
 	Unread        []Unread // Unread lists the groups that have not read all records.
 	LettersOf     []string // LettersOf holds the share groups that use the topic as their dead letter topic.
-	LikelyRefusal error    // LikelyRefusal is set for an internal topic.
+	Streams       []StreamsUse
+	LikelyRefusal error // LikelyRefusal is set for an internal topic.
 }
 
 // DeleteTopics works out what deleting the topics would lose, and whether that can be undone.
@@ -91,8 +92,10 @@ func DeleteTopics(ctx context.Context, conn *ops.Conn, q DeletionRequest) (Delet
 		d.findDeadLetterGroups(ctx)
 	}
 	found := unreadIn(ctx, conn.Client, losses...)
+	streams := findStreamsGroups(ctx, conn, q.Topics, nil)
+	d.Unchecked = append(d.Unchecked, streams.unchecked...)
 	for i, t := range d.Topics {
-		d.Topics[i].Unread = found.byTopic[t.Topic]
+		d.Topics[i].Unread, d.Topics[i].Streams = found.byTopic[t.Topic], streams.byTopic[t.Topic]
 	}
 	if d.MayHaveGroups = found.mayHaveOffsets; d.Records() > 0 {
 		found.addGapsTo(&d.Gaps)

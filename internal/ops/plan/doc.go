@@ -34,5 +34,6 @@
 //	records.go           counting records, and those that groups have not read
 //	progress.go          the offsets of consumer groups and share groups
 //	readers.go           the groups that read a topic
+//	streams_groups.go    the streams groups that use a topic
 //	retention_groups.go  the groups that retention waits for
 package plan

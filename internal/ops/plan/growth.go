@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -45,12 +46,13 @@ type TopicGrowth struct {
 	IsCompacted, MayBeCompacted bool
 	Skips                       []string // Skips holds the warnings about groups that may skip records.
 	Warning                     string   // Warning is the brokers' warning about the new partitions.
+	Streams                     []StreamsUse
 	Refusal                     error
 
 	skippers []string
 }
 
-// GrowTopics has the brokers validate new partitions, and finds the groups that may skip their first records.
+// GrowTopics has the brokers validate new partitions, and finds the groups that may skip their first records or stop.
 func GrowTopics(ctx context.Context, conn *ops.Conn, q GrowthRequest) (Growth, error) {
 	details, err := describeTopics(ctx, conn, q.Topics...)
 	if err != nil {
@@ -70,6 +72,7 @@ func GrowTopics(ctx context.Context, conn *ops.Conn, q GrowthRequest) (Growth, e
 	}
 	if g.asksAgain = len(q.Pending) > 0; slices.ContainsFunc(g.Topics, g.isSent) {
 		g.findWarnings(ctx, details, q.Pending)
+		g.addStreamsGroups(ctx)
 	}
 	return g, nil
 }
@@ -98,6 +101,39 @@ func (g *Growth) findWarnings(ctx context.Context, details kadm.TopicDetails, pe
 			}
 		}
 	}
+}
+
+func (g *Growth) addStreamsGroups(ctx context.Context) {
+	grown := map[string]int32{}
+	for _, t := range g.Topics {
+		if g.isSent(t) && t.Total > t.Now {
+			grown[t.Topic] = int32(min(t.Total, math.MaxInt32))
+		}
+	}
+	found := findStreamsGroups(ctx, g.conn, slices.Collect(maps.Keys(grown)), grown)
+	g.Unchecked = append(g.Unchecked, found.unchecked...)
+	for i, t := range g.Topics {
+		g.Topics[i].Streams = found.byTopic[t.Topic]
+	}
+}
+
+// StoppedGroups returns the sorted streams groups that cannot run with the new partitions. The user must confirm such a plan,
+// also in a script.
+func (g Growth) StoppedGroups() (groups []string) {
+	for _, t := range g.Topics {
+		groups = append(groups, t.stoppedGroups()...)
+	}
+	slices.Sort(groups)
+	return slices.Compact(groups)
+}
+
+func (t TopicGrowth) stoppedGroups() (groups []string) {
+	for _, use := range t.Streams {
+		if use.Misfit != "" {
+			groups = append(groups, use.Group)
+		}
+	}
+	return groups
 }
 
 // Apply raises the number of partitions to the totals in the plan, so a repetition adds nothing. It returns g.Topics with
@@ -154,6 +190,9 @@ func (t TopicGrowth) Kinds() []Kind {
 	kinds := []Kind{{Basis, fmt.Sprint(t.ID, t.Now, t.IsCompacted)}}
 	for _, group := range t.skippers {
 		kinds = append(kinds, Kind{UnreadRecords, group})
+	}
+	for _, group := range t.stoppedGroups() {
+		kinds = append(kinds, Kind{StoppedStreams, group})
 	}
 	return kinds
 }

@@ -28,6 +28,7 @@ const (
 	NoUndelete // NoUndelete means that a deleted topic is not, or may not be, kept for undeletion.
 	// OffsetMetadata means that the metadata of committed offsets is erased. Of is their topic.
 	OffsetMetadata
+	StoppedStreams // StoppedStreams means that a streams group cannot run any more. Of is the group.
 )
 
 // Kind describes a loss without its record count. While producers write, the counts of a plan grow but its kinds

@@ -54,6 +54,7 @@ type Trim struct {
 	Waiting RetentionWait
 	Impact  TrimImpact
 	Unread  []Unread // Unread lists all groups that have not read the records.
+	Streams []StreamsUse
 	// Refusal is set if the brokers would refuse some partitions because of retention.groups. No partition is trimmed then.
 	Refusal       error
 	LikelyRefusal error // LikelyRefusal is set for an internal topic.
@@ -110,6 +111,8 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 	t.Unread = found.byTopic[q.Topic]
 	found.addGapsTo(&t.Gaps)
 	t.addUnlistedGroups(permissionsOf(ctx, conn))
+	streams := findStreamsGroups(ctx, conn, []string{q.Topic}, nil)
+	t.Streams, t.Unchecked = streams.byTopic[q.Topic], append(t.Unchecked, streams.unchecked...)
 	return t, nil
 }
 
