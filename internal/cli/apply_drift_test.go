@@ -239,3 +239,14 @@ func TestUserApply_ListsWhomTheFilesLack(t *testing.T) {
 	x.run("", "user", "create", "padded ").want(t, 0)
 	x.run("", "user", "export").want(t, 11, `not in the file: the user "padded "`, "name: billing")
 }
+
+func TestTopicApply_PartitionsThatStopAStreamsGroupNeedAConfirmation(t *testing.T) {
+	t.Parallel()
+	p := startCluster(t, brokertest.LoopbackOptions{Set: append([]string{"group.streams.initial.rebalance.delay.ms=0"}, quickGroups...)})
+	p.run("topic create orders -p 1").want(t, 0)
+	brokertest.NewStreamsMember(t, p.Client, "words", "thread-1", "orders").AwaitTasks("0_0 1_0").Leave()
+	apply := "topic apply -f " + properties(t, "[{name: new}, {name: orders, partitions: 2}]")
+	p.run(apply).want(t, 2, "stop the streams group words", "--yes")
+	p.run(apply+" --dry-run").want(t, 0, "new: would-create", "cannot run with the new partitions")
+	p.run(apply+" --yes").want(t, 0, "new: created", "partitions: 1 -> 2")
+}

@@ -81,7 +81,7 @@ func (a *App) topicApplyCommand() *cobra.Command {
 		})}
 	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes existing records")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes records or stops a streams group")
 	cmd.Flags().BoolVar(&o.keepRecords, "keep-records", false, "fail, and change nothing, if a change would delete existing records")
 	cmd.Flags().BoolVar(&o.check, "check", false, "only compare the cluster with the files; exit with 10 if a declared topic differs")
 	cmd.Flags().BoolVar(&o.prune, "prune", false, "remove the settings of declared topics that the files lack")
@@ -257,6 +257,8 @@ type applyStep struct {
 	do func(ctx context.Context, check bool) error
 	// settings is set for a change of settings, and holds its plan after the check.
 	settings *plan.Alteration
+	// growth is set for new partitions, and holds their plan after the check.
+	growth *plan.Growth
 }
 
 // appliedTopic is what a topic lacks.
@@ -297,6 +299,9 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		if err := a.allowRemovals(alterations, o); err != nil {
 			return err
 		}
+		if err := a.confirmGrowth(stoppedGroups(plan), o.yes || o.dryRun); err != nil {
+			return err
+		}
 	}
 	switch {
 	case err != nil:
@@ -322,6 +327,19 @@ func (a *App) completeAlterations(ctx context.Context, topics []appliedTopic) (l
 		list = append(list, p.Topics...)
 	}
 	return list
+}
+
+// stoppedGroups returns the streams groups that cannot run with the checked new partitions.
+func stoppedGroups(topics []appliedTopic) []string {
+	var all plan.Growth
+	for _, t := range topics {
+		for _, s := range t.steps {
+			if s.growth != nil {
+				all.Topics = append(all.Topics, s.growth.Topics...)
+			}
+		}
+	}
+	return all.StoppedGroups()
 }
 
 func runSteps(ctx context.Context, plan []appliedTopic, check bool) (list []topicResult, firstErr error) {
@@ -514,7 +532,8 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 
 func (a *App) growthStep(q plan.GrowthRequest, had int, changesReplicas bool) applyStep {
 	var g plan.Growth
-	return applyStep{text: fmt.Sprintf("partitions: %d -> %d", had, q.Total), do: func(ctx context.Context, check bool) (err error) {
+	text := fmt.Sprintf("partitions: %d -> %d", had, q.Total)
+	return applyStep{text: text, growth: &g, do: func(ctx context.Context, check bool) (err error) {
 		if !check {
 			return plan.FirstError(g.Apply(ctx))
 		}
