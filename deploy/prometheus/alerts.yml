@@ -120,6 +120,14 @@ groups:
         annotations:
           summary: "A topic on {{ $labels.job }} refuses writes, because it keeps unread records for a group on a nearly full disk: see holdfast cluster health"
 
+      # Fires when: Clients ask for a deleted topic that was in use until its deletion.
+      # What to do: [Undelete it or accept the deletion](docs/guide/topics.md#a-deleted-topic-is-still-in-use), before it is purged.
+      - alert: HoldfastDeletedTopicInUse
+        expr: max by (job) (holdfast_findings{alert="HoldfastDeletedTopicInUse"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients of {{ $labels.job }} ask for a deleted topic, whose records will be purged: see holdfast cluster health"
+
       # Fires when: The source has lost or rewritten mirrored records.
       # What to do: [Save them](docs/reference/mirrors.md#a-mirror-has-diverged): this may be the only copy.
       - alert: HoldfastMirrorDiverged

@@ -173,6 +173,19 @@ tests:
             exp_annotations: {summary: "A consumer group on holdfast has missed records: see holdfast doctor"}
       - {eval_time: 25m, alertname: HoldfastGroupMissedRecords}
 
+  - name: a deleted topic in use is one critical alert, which goes on while one broker restarts
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_findings{job="holdfast",instance="a",code="deleted-topic-in-use",severity="warning",alert="HoldfastDeletedTopicInUse"}', values: 1 stale}
+      - {series: 'holdfast_findings{job="holdfast",instance="b",code="deleted-topic-in-use",severity="warning",alert="HoldfastDeletedTopicInUse"}', values: 1x3 stale}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: HoldfastDeletedTopicInUse
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: critical}
+            exp_annotations: {summary: "Clients of holdfast ask for a deleted topic, whose records will be purged: see holdfast cluster health"}
+      - {eval_time: 5m, alertname: HoldfastDeletedTopicInUse}
+
   - name: a certificate with three of its seven days left is quiet, and one that the broker finds overdue is not
     interval: 1m
     input_series:

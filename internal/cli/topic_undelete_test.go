@@ -57,7 +57,7 @@ func TestTopicUndelete_BringsEverythingBack(t *testing.T) {
 	if r := at("topic list").want(t, 0); strings.Contains(r.out, "orders") {
 		t.Errorf("it is listed: %s", r.out)
 	}
-	if r := at("group describe billing"); strings.Contains(r.out, "orders") {
+	if r := at("group describe billing"); strings.Contains(r.out, "COMMITTED") {
 		t.Errorf("its offsets are listed: %s", r.out)
 	}
 	hf(t, "", "__complete", "topic", "undelete", "-b", addr, "or").want(t, 0, "orders\n")

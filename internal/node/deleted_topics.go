@@ -14,7 +14,7 @@ import (
 )
 
 // Status views and health checks omit deleted topics that are not purged yet. The exceptions are deletedReplicas,
-// deletedDamage and healthcheck.DeletedReplicas.
+// deletedDamage, healthcheck.DeletedReplicas and healthcheck.DeletedInUse.
 
 func isDeleted(image *meta.Image, id kafka.TopicID) bool {
 	t := image.TopicByID(id)
@@ -58,6 +58,22 @@ func (n *Node) deletedReplicas() (list []admin.Partition) {
 		}
 	}
 	return list
+}
+
+// lastActivity implements deletedsvc.Options.LastActivity with this broker's replicas and groups.
+func (n *Node) lastActivity(topics []*meta.Topic) map[kafka.TopicID]kafka.Timestamp {
+	last := map[kafka.TopicID]kafka.Timestamp{}
+	for _, t := range topics {
+		last[t.ID] = kafka.NoTimestamp
+		for _, state := range t.Partitions {
+			if p, _ := n.broker.ByID(t.ID, state.Index); p != nil && p.Log().End() > p.Log().Start() {
+				last[t.ID] = max(last[t.ID], p.Log().Ages().LastAppend())
+			}
+		}
+	}
+	n.coord.RaiseToLastCommits(last)
+	maps.DeleteFunc(last, func(_ kafka.TopicID, at kafka.Timestamp) bool { return at == kafka.NoTimestamp })
+	return last
 }
 
 // emptyTopics returns the deleted topics that may be marked as empty, and of which this broker has only empty replicas.

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"time"
+
 	"holdfast/internal/platform/latency"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -9,7 +11,7 @@ import (
 // latencies reads the broker's latency histograms. It takes no lock, so it also works while the disk hangs.
 func (n *Node) latencies() admin.Latency {
 	l := admin.Latency{Fsync: n.dir.Stats().Fsyncs.Coarse(), Requests: map[string]latency.Cumulative{},
-		Followers: map[kafka.BrokerID]latency.Cumulative{}}
+		Followers: map[kafka.BrokerID]latency.Cumulative{}, SlowFsyncs: time.Duration(n.dir.Stats().SlowNanoseconds.Load())}
 	for api, h := range n.requests.ByAPI() {
 		l.Requests[api] = h.Coarse()
 	}

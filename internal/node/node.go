@@ -28,6 +28,7 @@ import (
 	"holdfast/internal/copying/tierread"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/loglevel"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
@@ -97,6 +98,7 @@ type Node struct {
 	started time.Time
 	// olderCopy: the directory was found to be one, and comes back as a new member.
 	olderCopy bool
+	logLevel  *loglevel.Switch
 	plant     planted
 	secret    atomic.Pointer[auth.Secret]
 	// secretFile is where it came from, and is watched; empty: nowhere.
@@ -200,6 +202,7 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 func begin(ctx context.Context, o Options, olderCopy bool) (*Node, error) {
 	o.Level = cmp.Or(o.Level, meta.FeatureLevelMax)
 	n := &Node{o: o, olderCopy: olderCopy, started: o.Env.Clock.Now(), done: make(chan struct{})}
+	n.o.Log, n.logLevel = loglevel.Wrap(ctx, o.Log, o.Env.Clock)
 	background, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	err := n.explainDamage(n.explainFull(n.start(ctx, background)))

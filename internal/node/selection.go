@@ -14,7 +14,7 @@ func (n *Node) reportOptions() admin.Options {
 	guard := n.guardView
 	some := func(s report.Selection) admin.View { return guard(func() admin.View { return n.selectedView(s) })() }
 	return admin.Options{Look: guard(n.view), Summary: guard(n.summary), Select: some, Brief: n.briefView,
-		Transactions: guard(n.transactionsView), Connections: n.openConnections, Users: n.userStats,
+		Transactions: guard(n.transactionsView), Connections: n.openConnections, Users: n.userStats, Now: n.o.Env.Clock.Now,
 		Traffic: n.traffic, TrafficLog: &n.trafficLog, Planned: n.planReport,
 		Recheck: n.recheckLinks, Mirrors: n.mirrorStatus, Archive: n.archiveStatus, Producers: n.producersReport}
 }

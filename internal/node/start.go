@@ -31,6 +31,7 @@ import (
 	"holdfast/internal/replication/groupretention"
 	"holdfast/internal/serving/admin"
 	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/deletedsvc"
 	"holdfast/internal/serving/server"
 	"holdfast/internal/storage/datadir"
 )
@@ -451,12 +452,15 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	}
 	n.charts = newCharts(n)
 	reports := reporter{admin.NewReports(n.reportOptions()), n.peers, n, consoleHost{n}}
+	deleted := deletedsvc.New(deletedsvc.Options{Clock: n.o.Env.Clock, Log: n.o.Log, Image: n.quorum.Image, Submit: n.quorum.Submit,
+		LastActivity: n.lastActivity})
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
 		DropRefusals: n.dropRefusals, GiveUpRefusal: n.dataLossRefusal, Charts: n.charts, NewEvictedConsumer: n.tierReader.NewConsumer,
 		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory, DeadBrokers: &n.dead,
+		Deleted: deleted, LogLevel: n.logLevel, Send: n.send,
 		Eraser: &erasuresvc.Service{Self: id.NodeID, Quorum: n.quorum, Broker: n.broker, Dir: n.dir, Cleaner: n.cleaner,
 			Archiver: n.archiver, Send: n.send}})
 	n.built.Store(true)
@@ -482,6 +486,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.readers.Run(background) })
 	n.group.Go(func() { n.dispatcher.Run(background) })
 	n.group.Go(func() { n.signs.Run(background) })
+	n.group.Go(func() { deleted.Run(background) })
 	n.group.Go(func() { n.broadcastQuotaUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.group.Go(func() { n.charts.Run(background) })

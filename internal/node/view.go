@@ -295,4 +295,7 @@ func (n *Node) fillStorage(v *admin.View) {
 	v.Storage.Unchecked = n.scrubAge()
 	disk := n.probe.Reading()
 	v.Storage.Delay, v.Storage.Rate = disk.Delay, disk.Rate
+	if n.o.Config.Role.HoldsPartitions() {
+		v.Facts.RecentStalls = &disk.Stalls
+	}
 }

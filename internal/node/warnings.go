@@ -29,6 +29,7 @@ func (n *Node) warnings() (list []finding.Finding) {
 	}
 	take(healthcheck.BadNames(image, taken))
 	take(n.deletedDamage(image))
+	take(healthcheck.DeletedInUse(image)...)
 	if err := n.probe.Reading().Err; err != nil && !n.dir.Full() && n.dir.Err() == nil {
 		take(healthcheck.FailedProbe(err))
 	}

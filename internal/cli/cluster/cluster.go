@@ -49,7 +49,7 @@ func (a *app) clusterCommand() *cobra.Command {
 		a.infoCommand(), a.clusterHealthCommand(), a.clusterConfigCommand(),
 		a.clusterControllersCommand(), balanceCommand(a), drainCommand(a), decommissionCommand(a), movesCommand(a),
 		demoteCommand(a), promoteCommand(a), a.clusterUnregisterCommand(),
-		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a))
+		a.clusterUpgradeCommand(), a.clusterRecoverCommand(), canStopCommand(a), connectionsCommand(a), logLevelCommand(a))
 	cmd.AddCommand(provision.ClusterCommands(a.App.App)...)
 	return cmd
 }

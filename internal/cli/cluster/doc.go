@@ -16,6 +16,7 @@
 //	cluster_balance.go       cluster balance
 //	cluster_drain.go         cluster drain
 //	cluster_demote.go        cluster demote and promote
+//	cluster_log_level.go     cluster log-level
 //	cluster_decommission.go  cluster decommission
 //	decommission_view.go     what a decommission still waits for
 //	decommission_plan.go     which brokers take over the votes of leaving brokers

@@ -169,7 +169,7 @@ func (a *app) describeGroups(ctx context.Context, adm *kadm.Client, names []stri
 			if err := a.printGroup(g, wide); err != nil {
 				return err
 			}
-			fmt.Fprint(a.Streams.Out, eventsText(g.History, wide), causesText(g))
+			fmt.Fprint(a.Streams.Out, eventsText(g.History, wide), causesText(g), deletedTopicsText(g))
 			if err := a.printMissed(g); err != nil {
 				return err
 			}

@@ -78,3 +78,16 @@ func eventsText(h *clienthistory.Report, wide bool) string {
 	}
 	return b.String()
 }
+
+// deletedTopicsText returns the part of `group describe` that says how to bring back the group's deleted topics.
+func deletedTopicsText(g lag.Group) string {
+	if g.History == nil {
+		return ""
+	}
+	var text strings.Builder
+	for _, t := range g.History.DeletedTopics {
+		fmt.Fprintf(&text, "\nTopic %s was deleted, and is kept until %s at most. To bring it back with the group's offsets:\n  %s\n",
+			display.Clean(t.Topic), time.UnixMilli(int64(t.KeptUntil)).UTC().Format(time.RFC3339), display.Clean(t.Undelete))
+	}
+	return text.String()
+}

@@ -50,6 +50,7 @@ func (a *app) printMissed(g lag.Group) error {
 	}
 	text := strings.Join(older, "")
 	if len(seeks) > 0 {
+		text += g.MissedDoubt() + "\n"
 		text += "To read what is still there, stop its consumers, check this plan, and apply it with --yes:\n  " +
 			strings.Join(seeks, "\n  ") + "\n"
 	}

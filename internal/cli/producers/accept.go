@@ -20,7 +20,8 @@ const acceptLong = `The command prints the errors, and the brokers forget them, 
 sent again. With --topic, errors whose topic is unknown stay.
 
 It also ends the warning about a client that keeps asking for a missing topic, as librdkafka does
-for a retired one. The brokers remember that until the topic exists, or until they restart.
+for a retired one. The brokers remember that until the topic exists, or until they restart. The alert
+about a deleted topic in use ends for good, for all clients of that topic.
 
 It fails if a broker does not answer or cannot save the change; the other brokers have accepted
 their errors then. This needs the Alter permission on the cluster.`
@@ -57,6 +58,12 @@ func (a *app) accept(ctx context.Context, f drop.Filter) error {
 				return err
 			}
 		}
+		for _, topic := range r.DeletedTopics {
+			_, err := fmt.Fprintf(a.Streams.Out, "accepted: the deletion of topic %s, which was in use\n", display.Clean(topic))
+			if err != nil {
+				return err
+			}
+		}
 		return nil
 	})
 	switch {
@@ -65,7 +72,7 @@ func (a *app) accept(ctx context.Context, f drop.Filter) error {
 	case slices.ContainsFunc(r.Gaps, func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }):
 		return failure.WithFix(errors.New("not every broker has accepted and saved this, so the producer errors may come back"),
 			"Start or repair the brokers that are named above, and run the command again.")
-	case len(r.Producers)+len(r.MissingTopics) == 0:
+	case len(r.Producers)+len(r.MissingTopics)+len(r.DeletedTopics) == 0:
 		a.Talk("nothing to accept: no such producer error was seen on %s", a.Target)
 	}
 	return nil

@@ -20,11 +20,13 @@ type report struct {
 	Limits   []string             `json:"limits,omitempty"`
 	// MissingTopics lists the clients that keep asking for a topic that does not exist. They need not be producers.
 	MissingTopics []drop.MissingTopic `json:"missing_topics,omitempty"`
+	// DeletedTopics names the deleted topics in use that `producer accept` has accepted.
+	DeletedTopics []string `json:"deleted_topics,omitempty"`
 }
 
 func reportOf(r drop.Report) report {
 	return report{Producers: dropadvice.Explain(r.Producers), Complete: len(r.BlindSpots) == 0, Gaps: r.BlindSpots,
-		Limits: dropadvice.Limits(r), MissingTopics: r.MissingTopics, Since: r.Since}
+		Limits: dropadvice.Limits(r), MissingTopics: r.MissingTopics, DeletedTopics: r.DeletedTopics, Since: r.Since}
 }
 
 // print prints the report. In every output format it also warns on stderr about each reason why the report is

@@ -16,6 +16,9 @@ type Facts struct {
 	// AccessSettings holds the access control settings from the broker's configuration file. Lists of users are hashed.
 	AccessSettings map[string]string `json:"access_settings,omitempty"`
 	Disk           *Disk             `json:"disk,omitempty"`
+	// RecentStalls counts the stalls of the broker's disk in the last five minutes, and is 0 once they have ended. It is nil if
+	// the broker has not reported it, or holds no partitions.
+	RecentStalls *int `json:"recent_stalls,omitempty"`
 	// DemotedLag summarizes a demoted broker's out-of-sync replicas in the partitions that this broker leads.
 	DemotedLag DemotedLag `json:"left_out,omitzero"`
 	// Diverged describes the replicas on this broker that are offline because they have diverged.

@@ -80,6 +80,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"MarkEmptyTopics":     decodeBody[MarkEmptyTopics],
 	"MoveLeaders":         decodeBody[ReplaceLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
+	"NoteDeletedUse":      decodeBody[NoteDeletedUse],
 	"NoteFlaws":           decodeBody[NoteDamage],
 	"NoteHazard":          decodeBody[NoteHazard],
 	"NoteWalk":            decodeBody[NoteWalk],

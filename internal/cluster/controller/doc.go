@@ -80,6 +80,7 @@
 //	removed_settings.go  removed topic settings stay in force: ReleaseSettings
 //	undelete.go          deleted topics are kept: UndeleteTopic, PurgeTopics, EndHolds
 //	empty_topics.go      MarkEmptyTopics: deleted topics that never had a record
+//	deleted_use.go       NoteDeletedUse: deleted topics that clients still ask for
 //	create_partitions.go CreatePartitions
 //	placement.go         which brokers get a partition
 //	open_files.go        how many partitions the brokers can keep open

@@ -13,6 +13,7 @@ var lossyAdvice = regexp.MustCompile(`(?i)\b(abort|resolve|seek|trim|delete|purg
 // application.
 var whyNoHealthyApplication = map[string]string{
 	"corrupt-data":              "only if every replica is corrupt",
+	"deleted-topic-in-use":      "accepting only ends the warning",
 	"deleted-topics-incomplete": "only for a damaged replica of a deleted topic",
 	"diverged":                  "replicas have different records",
 	"dropped-records":           "accepting only clears the producer errors",

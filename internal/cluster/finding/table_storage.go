@@ -12,6 +12,9 @@ var (
 	DiskStalled = disks.declare(Kind{Code: "disk-stalled", Severity: Problem, Check: "disk delay",
 		Meaning: "A write has taken over 5 s while others finish.",
 		Remedy:  "Look for an application that saturates the disk."})
+	RepeatedStalls = disks.declare(Kind{Code: "repeated-stalls", Severity: Warning, Lines: []string{"the disk of broker ... has stalled"},
+		Meaning: "One broker's [disk stalls again and again](../guide/disks.md#a-disk-that-stalls), and writes wait for it.",
+		Remedy:  "Check the volume's limits and snapshots, and who else writes to it. Meanwhile, `cluster demote` ends the waits."})
 	DiskProbeFailed = disks.declare(Kind{Code: "disk-probe-failed", Severity: Warning, Check: "disk probe",
 		Meaning: "`holdfast.probe` cannot be written.",
 		Remedy:  "Check its owner and the kernel log."})
@@ -113,6 +116,11 @@ var (
 	DeletedTopicsIncomplete = partitions.declare(Kind{Code: "deleted-topics-incomplete", Severity: Warning, Check: "deleted topics",
 		Meaning: "These topics might lack records if undeleted now.",
 		Remedy:  "Start the brokers that are down. If a replica is damaged and nobody needs the topic, purge it."})
+	DeletedTopicInUse = partitions.declare(Kind{Code: "deleted-topic-in-use", Severity: Warning, Harm: RefusedRequests,
+		Check: "deleted topic in use", IsClusterWide: true, NamesClients: true, Alert: "HoldfastDeletedTopicInUse",
+		Meaning: "Clients ask for a [deleted topic that was in use](../guide/topics.md#a-deleted-topic-is-still-in-use), and its " +
+			"records will be purged. A rolling restart may continue.",
+		Remedy: "Run the line's `topic undelete`. If you meant the deletion, run `producer accept --topic TOPIC`."})
 )
 
 // These kinds are in the section "Reassignments".

@@ -30,6 +30,7 @@
 //	writes.go           why writes to one partition wait or are refused
 //	checks.go           problems that a broker finds in the metadata
 //	disk.go             hung and stalled disks
+//	stalls.go           a disk that stalls repeatedly while the others do not
 //	diverged.go         which out-of-sync replicas do not catch up by themselves
 //	demoted.go          slow and demoted brokers
 //	share_groups.go     why a share group is stuck, and the fix
@@ -43,6 +44,7 @@
 //	clients.go          checks of consumer groups, token keys and bootstrap settings
 //	replace.go          whether a broker may be restarted for an upgrade, based on stop.go
 //	deleted.go          deleted topics with missing or damaged replicas
+//	deleted_in_use.go   deleted topics that clients still ask for
 //	stop.go             whether some brokers may be stopped together, and what may fail then
 //	links.go            broken links between brokers
 //	stop_links.go       how broken links affect stopping a broker

@@ -108,6 +108,7 @@ func (c *Cluster) Health() (h Health) {
 	for _, b := range c.Brokers {
 		h.checks(b, false)
 	}
+	h.stalls(c.Brokers)
 	h.accessSettings(c.Brokers)
 	for rest := c.Partitions; len(rest) > 0; {
 		n := slices.IndexFunc(rest, func(p Partition) bool { return p.Topic != rest[0].Topic })

@@ -35,7 +35,25 @@ type Deletion struct {
 	Incident int64
 	// Empty is true once every in-sync replica has reported that the topic never had a record.
 	Empty bool
+	// Use requires LevelRelease090, and is encoded in record version 3.
+	Use DeletedUse
 }
+
+// DeletedUse is the evidence that a deleted topic is still needed.
+type DeletedUse struct {
+	// AskedAt is when a client that may read or write the topic first asked for it after its deletion, or 0 if none has.
+	// User and ClientID name that client.
+	AskedAt  kafka.Timestamp
+	User     kafka.Principal
+	ClientID string
+	// WasActive is true once a broker has found a write or a commit from the last hour before the deletion.
+	WasActive bool
+	// IsAccepted is true once an operator has run `producer accept`.
+	IsAccepted bool
+}
+
+// IsInUse reports whether the topic needs an operator's decision.
+func (u DeletedUse) IsInUse() bool { return u.AskedAt != 0 && u.WasActive && !u.IsAccepted }
 
 // displayNameStart separates a principal from a display name. Its no-break space distinguishes it from a parenthesis in
 // a principal.
@@ -89,7 +107,10 @@ type TopicLifecycle struct {
 func (*TopicLifecycle) Kind() Kind { return KindTopicFate }
 
 func (t *TopicLifecycle) version() uint8 {
-	if d := t.Deleted; d != nil && (d.Incident != 0 || d.Empty) {
+	switch d := t.Deleted; {
+	case d != nil && d.Use != DeletedUse{}:
+		return 3
+	case d != nil && (d.Incident != 0 || d.Empty):
 		return 2
 	}
 	return 1
@@ -110,6 +131,12 @@ func (t *TopicLifecycle) body(dst []byte) []byte {
 		dst = bin.AppendUvarlong(dst, uint64(t.Deleted.Incident))
 		dst = bin.AppendBool(dst, t.Deleted.Empty)
 	}
+	if t.version() >= 3 {
+		u := t.Deleted.Use
+		dst = bin.AppendVarlong(dst, int64(u.AskedAt))
+		dst = bin.AppendString(bin.AppendString(dst, string(u.User), true), u.ClientID, true)
+		dst = bin.AppendBool(bin.AppendBool(dst, u.WasActive), u.IsAccepted)
+	}
 	return dst
 }
 
@@ -122,6 +149,10 @@ func decodeTopicLifecycle(version uint8, r *bin.Reader) *TopicLifecycle {
 		if version >= 2 {
 			t.Deleted.Incident = natural(r)
 			t.Deleted.Empty = flag(r)
+		}
+		if version >= 3 {
+			t.Deleted.Use = DeletedUse{AskedAt: kafka.Timestamp(r.Varlong()), User: kafka.Principal(text(r, textMax)),
+				ClientID: text(r, textMax), WasActive: flag(r), IsAccepted: flag(r)}
 		}
 	}
 	if r.OK() && t.version() != version {
@@ -149,6 +180,9 @@ func (t *Topic) lifecycleText() (s string) {
 		s += fmt.Sprintf(" deleted at %d by %q until %d reused %t", d.At, d.By, d.Until, d.Reused)
 		if d.Incident != 0 || d.Empty {
 			s += fmt.Sprintf(" incident %d empty %t", d.Incident, d.Empty)
+		}
+		if u := d.Use; u != (DeletedUse{}) {
+			s += fmt.Sprintf(" asked at %d by %q as %q active %t accepted %t", u.AskedAt, u.User, u.ClientID, u.WasActive, u.IsAccepted)
 		}
 	}
 	if t.Restored {

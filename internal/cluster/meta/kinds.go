@@ -84,7 +84,7 @@ var kinds = map[Kind]kindSpec{
 	KindAcceptance:       newKind("acceptance", decodeAcceptance, (*applier).applyAcceptance, LevelDeletion),
 	KindDeparture:        newKind("departure", decodeDeparture, (*applier).applyDeparture, LevelMoves, LevelFailover),
 	KindBalancing:        newKind("balancing", decodeBalancing, (*applier).applyBalancing, LevelMoves),
-	KindTopicFate:        newKind("topic-fate", decodeTopicLifecycle, (*applier).applyTopicLifecycle, LevelUndelete, LevelEmptyTopics),
+	KindTopicFate:        newKind("topic-fate", decodeTopicLifecycle, (*applier).applyTopicLifecycle, lifecycleLevels...),
 	KindDemotion:         newKind("demotion", decodeDemotion, (*applier).applyDemotion, LevelDemotion),
 	KindLink:             newKind("link", decodeLink, (*applier).applyLink, LevelMirrors, LevelFailover),
 	KindRemoveLink:       newKind("remove-link", decodeRemoveLink, (*applier).applyRemoveLink, LevelMirrors),
@@ -115,6 +115,7 @@ const anyLevel FeatureLevel = 0
 var (
 	// The controller writes version 3 of a broker only from LevelRoles on, although this row allows it earlier.
 	brokerLevels    = []FeatureLevel{anyLevel, LevelReplication, LevelReplication, LevelDeletion}
+	lifecycleLevels = []FeatureLevel{LevelUndelete, LevelEmptyTopics, LevelRelease090}
 	partitionLevels = []FeatureLevel{anyLevel, LevelReplication, LevelRemade, LevelMoves, LevelKeepsKnown, LevelPauses, LevelRelease090}
 )
 

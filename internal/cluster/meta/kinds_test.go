@@ -21,6 +21,7 @@ func laterVersions() []Record {
 		&Restore{NoGroups: true}, &Restore{SkipsDamage: true}, &DamagedObject{Loss: 1}, &Incident{Empty: true},
 		&Manifest{Cleaned: 1}, &Retired{Name: "n"},
 		&TopicLifecycle{Lifecycle: Lifecycle{Deleted: &Deletion{Empty: true}}},
+		&TopicLifecycle{Lifecycle: Lifecycle{Deleted: &Deletion{Use: DeletedUse{AskedAt: 1}}}},
 	}
 	for fields, partitions := range map[PartitionFields][]PartitionRecord{
 		SetForced:   {{Forced: &ForcedRecovery{}}, {Forced: &ForcedRecovery{Whole: true}}, {Forced: &ForcedRecovery{ForkedBefore: 1}}},

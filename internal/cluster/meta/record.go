@@ -155,6 +155,7 @@ const LevelRelease080 FeatureLevel = 35
 
 // LevelRelease090 is the level of release 0.9.0. A cluster that has finalised it cannot go back to 0.8.0. It allows a
 // partition to name the replicas that are known to have every committed record.
+// It also lets a deleted topic record that it is in use, and a committed offset that a truncation has marked it.
 const LevelRelease090 FeatureLevel = 36
 
 // Cluster is the first fact of a cluster.

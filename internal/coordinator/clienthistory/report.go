@@ -24,6 +24,15 @@ type Report struct {
 	// Progress has more about the same offsets.
 	Progress map[string]map[int32]Progress `json:"progress,omitempty"`
 	Access   Access                        `json:"access,omitzero"`
+	// DeletedTopics lists the deleted topics that the group has offsets in or subscribes to.
+	DeletedTopics []DeletedTopic `json:"deleted_topics,omitempty"`
+}
+
+// DeletedTopic is a topic of a group that was deleted, and can still be undeleted.
+type DeletedTopic struct {
+	Topic     string          `json:"topic"`
+	KeptUntil kafka.Timestamp `json:"kept_until_ms"`
+	Undelete  string          `json:"undelete"` // Undelete is the command that brings the topic back.
 }
 
 // Progress says how a committed offset has moved, and when the records after it arrived.

@@ -146,6 +146,7 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 				m.noteOffsetFetch(g, conn, t.Topic, id)
+				m.noteMemberFetch(g, r.MemberID, id)
 				if p.Offset < 0 && beginsAtStart(id.Partition) {
 					p.Offset = 0
 				}
@@ -165,7 +166,9 @@ func (m *Machine) noteOffsetFetch(g *group, conn, topic string, id kafka.TopicID
 		m.restarts.noteFetcher(g.name, id, afterRebalance)
 	}
 	log, _ := m.logOf(id)
-	if c.reusedFrom.isSet() && log.IsCopy && !log.IsUndeleted && g.hasMembersIn(topic) {
+	// Members may have run through a truncation of the copy, so there a lag monitor's fetch must not count for them.
+	isFromCopying := log.IsCopy && !log.IsUndeleted && (!c.isTruncated || log.ForcePromotedAt > 0)
+	if c.reusedFrom.isSet() && isFromCopying && g.hasMembersIn(topic) {
 		m.restarts.noteFetcher(g.name, id, anyMember)
 	}
 	if g.ranThroughLoss(log, id) {
@@ -174,12 +177,19 @@ func (m *Machine) noteOffsetFetch(g *group, conn, topic string, id kafka.TopicID
 }
 
 // beganAtOffset reports whether a commit comes from a consumer that has fetched the committed offset since the
-// offset was marked with reusedFrom. A transactional commit arrives on the producer's connection, so there it is
-// enough that the commit names a member. In a mirrored or restored topic an offset is marked only while the group
-// is empty or its members are being expelled, so every member has joined after the mark.
+// offset was marked with reusedFrom. A transactional commit arrives on the producer's connection, so it is judged by
+// the member that it names. After a truncation, that member itself must have fetched the offset. In a mirrored or
+// restored topic any fetch is enough: there an offset is marked only while the group is empty or its members are being
+// expelled, so every member has joined after the mark.
 func (m *Machine) beganAtOffset(g *group, r *CommitRequest, id kafka.TopicIDPartition) bool {
-	return m.restarts.hasFetched(g.name, id, r.Connection) ||
-		r.isInTransaction && r.Generation >= 0 && m.restarts.hasFetched(g.name, id, anyMember)
+	if m.restarts.hasFetched(g.name, id, r.Connection) {
+		return true
+	}
+	if !r.isInTransaction || r.Generation < 0 {
+		return false
+	}
+	c, _ := g.stored(id)
+	return m.restarts.hasFetched(g.name, id, anyMember) || c.isTruncated && m.hasMemberFetched(g, r.MemberID, id)
 }
 
 // predecessor returns the group's last commit for the same partition of an earlier topic with the name `topic`.
@@ -212,7 +222,7 @@ func (m *Machine) predatesUndelete(g *group, id kafka.TopicIDPartition) bool {
 func (o *operation) markPreUndelete(g *group, key kafka.TopicPartition, topic string) {
 	c := g.offsets[key.Topic].partitions[key.Partition]
 	if _, found := o.predecessor(g, topic, kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}); found {
-		c.reusedFrom = some(c.offset)
+		c.reusedFrom, c.isTruncated = some(c.offset), false
 		o.amend(g, key, c)
 	}
 }
@@ -252,20 +262,23 @@ func (g *group) restartOffset(id kafka.TopicIDPartition) kafka.Offset {
 
 // reusedFromOf returns the reusedFrom mark to store with a new commit. A member's commit clears the mark. A commit
 // from outside the group may come from a tool or a mirror while a consumer with an old position has yet to commit,
-// so it clears the mark only if its connection has fetched the offset.
-func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from optional) {
+// so it clears the mark only if its connection has fetched the offset. isTruncated says whether the mark that it keeps
+// is that of a truncation.
+func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from optional, isTruncated bool) {
 	if _, known := m.logOf(e.id()); !known || r.Generation >= 0 || e.value.offset < 0 {
-		return from
+		return from, false
 	}
 	old, there := g.stored(e.id())
 	isMarked := there && old.reusedFrom.isSet()
-	switch _, found := m.predecessor(g, e.topic, e.id()); {
+	_, found := m.predecessor(g, e.topic, e.id())
+	isTruncated = isMarked && old.isTruncated && !found
+	switch {
 	case !found && !isMarked, m.restarts.hasFetched(g.name, e.id(), r.Connection):
-		return from
+		return from, false
 	case isMarked && e.value.offset >= old.offset:
-		return max(old.reusedFrom, some(e.value.offset))
+		return max(old.reusedFrom, some(e.value.offset)), isTruncated
 	}
-	return some(e.value.offset)
+	return some(e.value.offset), isTruncated
 }
 
 // noteIfCarriedOver records a gap if the commit e may have skipped records that reuse old offsets after a
@@ -316,7 +329,7 @@ func (o *operation) restartInRecreated(g *group, r *CommitRequest) (restarted bo
 				c = committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
 					logEpoch: o.logEpochOf(g, r.Connection, &e)}
 			}
-			c.reusedFrom = some(c.offset)
+			c.reusedFrom, c.isTruncated = some(c.offset), false
 			o.amend(g, key, c)
 			o.restarts.forget(g.name, e.id())
 			restarted = true

@@ -29,6 +29,7 @@ const (
 	tagLeftAt     = 10_003
 	// tagFirstCount is written only for topics with added partitions.
 	tagFirstCount = 10_004
+	tagTruncated  = 10_005
 	leastMember   = 18 // bytes of a member, version 0
 	leastCompact  = 15 // the same, flexible
 )
@@ -93,6 +94,7 @@ type committed struct {
 	leaderEpoch kafka.LeaderEpoch
 	repeatedMs  uint32 // for how long before `at` the offset already had this value; not stored
 	intervalMs  uint32 // how long the offset had its previous value, if that was lower; not stored
+	isTruncated bool   // true if a truncation has set reusedFrom, and so has expelled the members of that time
 	metadata    string
 	at          kafka.Timestamp
 	expires     kafka.Timestamp // NoTimestamp: by the broker's retention
@@ -118,8 +120,12 @@ func (x optional) isSet() bool { return x != 0 }
 func (x optional) value() int64 { return int64(x - 1) }
 
 // ownTags are the tagged fields of ours, from tagExpires on. -1 is left out.
-func (c *committed) ownTags() [5]int64 {
-	return [...]int64{int64(c.expires), c.logEpoch.value(), c.reusedFrom.value(), c.leftAt.value(), c.firstCount.value()}
+func (c *committed) ownTags() [6]int64 {
+	truncated := int64(-1)
+	if c.isTruncated {
+		truncated = 1
+	}
+	return [...]int64{int64(c.expires), c.logEpoch.value(), c.reusedFrom.value(), c.leftAt.value(), c.firstCount.value(), truncated}
 }
 
 func encodeOffset(c committed) []byte {
@@ -203,6 +209,9 @@ func readOffsetTags(r *bin.Reader, c *committed) {
 			r.CloseTag(rest)
 		case tagFirstCount:
 			c.firstCount = some(min(r.Int64(), math.MaxInt32))
+			r.CloseTag(rest)
+		case tagTruncated:
+			c.isTruncated = r.Int64() == 1
 			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)

@@ -127,6 +127,7 @@
 //	offset_keys.go   under which key an offset lies; deleted topics
 //	truncation.go    offsets whose log has lost records
 //	carry_over.go    consumers that carry a position over into another log
+//	member_fetches.go  which member has fetched a committed offset
 //	recreated.go     where a group begins in a topic that was made anew
 //	added.go         where a group begins in a partition that was added
 //	unstarted.go     where a group without an offset would begin at the log start
@@ -141,6 +142,7 @@
 //	migration.go     from one protocol to the other; classic members of such groups
 //	history.go       why groups rebalance and refuse joins, for operators
 //	senders.go       the users of consumers, and their refused heartbeats and commits
+//	deleted_topics.go  the groups' offsets in deleted topics
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone
 //	subscription.go  the topics in consumers' metadata

@@ -136,7 +136,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 			}
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
 			e.value.logEpoch = o.logEpochOf(g, r.Connection, &e)
-			e.value.reusedFrom = o.reusedFromOf(g, r, &e)
+			e.value.reusedFrom, e.value.isTruncated = o.reusedFromOf(g, r, &e)
 			e.value.firstCount = firstCount
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)

@@ -113,6 +113,8 @@ type member struct {
 	since kafka.Timestamp
 	// joinedAt is when its current process joined, by the wall clock. It is 0 for a member that was loaded.
 	joinedAt kafka.Timestamp
+	// connections names its latest connections, the newest first. See member_fetches.go.
+	connections [2]string
 
 	fresh    bool // has not been part of a generation yet
 	owesSync bool

@@ -48,6 +48,8 @@ type Log struct {
 	// is the log end offset at that time. Groups may have read beyond that offset in an earlier copy of the topic.
 	ForcePromotedAt  kafka.Timestamp
 	ForcePromotedEnd kafka.Offset
+	// StoresTruncations is true if the feature level lets an offset record that a truncation has marked it.
+	StoresTruncations bool
 }
 
 // MayBeTruncated reports whether the log may have been truncated, so that committed offsets may need a truncation
@@ -358,6 +360,7 @@ func (s *truncationPass) applyToOffset(key kafka.TopicPartition, c *committed, r
 	if !c.reusedFrom.isSet() || int64(result.End) < c.reusedFrom.value() {
 		c.reusedFrom = some(result.End)
 	}
+	c.isTruncated = log.StoresTruncations
 	s.mustRejoin = s.mustRejoin || s.g.subscribes(topic)
 	s.o.restarts.forget(s.g.name, result.ID)
 	s.o.missed.release(missedKey{s.g.name, c.topicID}, key.Partition, kafka.NoOffset)

@@ -98,6 +98,13 @@ func (c *Coordinator) Storms(wall kafka.Timestamp) (all []clienthistory.Storm) {
 	return all
 }
 
+// RaiseToLastCommits raises the time of each topic in `last` to that of the latest commit of a group that is loaded on this broker.
+func (c *Coordinator) RaiseToLastCommits(last map[kafka.TopicID]kafka.Timestamp) {
+	for _, s := range c.host.Shards() {
+		s.Inspect(func(m *groups) { m.RaiseToLastCommits(last) })
+	}
+}
+
 // NoteRefusal records a join that was refused before it reached the coordinator. The client must be authorized to join
 // the group.
 func (c *Coordinator) NoteRefusal(name string, e clienthistory.Event) {
@@ -118,6 +125,8 @@ type Described struct {
 	// Senders and Topics are the results of group.Machine.Senders.
 	Senders []clienthistory.Sender
 	Topics  []string
+	// Deleted is the set of deleted topics in which the group has offsets.
+	Deleted map[kafka.TopicID]bool
 }
 
 // DescribeHistory works like DescribeMissed, and adds the group's history. The ticket's value is a Described.
@@ -125,6 +134,7 @@ func (c *Coordinator) DescribeHistory(w *purgatory.Waiter, version int16, name s
 	return coordruntime.Read(c.shardOf(name), w, func(m *groups) group.Read[Described] {
 		read := m.DescribeMissed(version, name)
 		senders, topics := m.Senders(name)
-		return group.Read[Described]{After: read.After, Value: Described{read.Value, m.Report(m.moment.Now, name), senders, topics}}
+		described := Described{read.Value, m.Report(m.moment.Now, name), senders, topics, m.DeletedTopicsOf(name)}
+		return group.Read[Described]{After: read.After, Value: described}
 	})
 }

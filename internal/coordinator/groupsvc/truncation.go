@@ -75,7 +75,8 @@ func (l *logsView) Log(id kafka.TopicIDPartition) (group.Log, bool) {
 }
 
 func (l *logsView) logOf(t *meta.Topic, p meta.Partition) group.Log {
-	x := group.Log{Epoch: p.LeaderEpoch, HasLeader: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored}
+	x := group.Log{Epoch: p.LeaderEpoch, HasLeader: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored,
+		StoresTruncations: l.image.FeatureLevel() >= meta.LevelRelease090}
 	// A mirror that is still copying restores lost records at the same offsets, so committed offsets stay valid.
 	if x.IsCopying = t.Mirror.IsCopying(); x.IsCopying {
 		return x
@@ -228,6 +229,11 @@ func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 			"may skip what follows a cut",
 			"offsets", len(answers), "topic", t.PlainName(), "partition", first.ID.Partition, "cut", first.End)
 	}
+}
+
+// NoteConnection records that a member of a classic group has sent a request on the connection `conn`.
+func (c *Coordinator) NoteConnection(name, member, conn string) {
+	c.shardOf(name).Inspect(func(m *groups) { m.NoteConnection(name, member, conn) })
 }
 
 // UnstartedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning

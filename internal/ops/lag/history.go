@@ -31,8 +31,8 @@ func (g *Group) applyHistory(encoded []byte) error {
 		return fmt.Errorf("the coordinator's history of the group cannot be read: %w", err)
 	}
 	g.maySeeRefusals = !r.Access.HidesACLs
-	if g.IsShare() { // Its history has nothing but refusals and restrictions.
-		if len(r.Events)+len(r.Access.Restrictions) > 0 {
+	if g.IsShare() { // Its history has nothing but refusals, restrictions and deleted topics.
+		if len(r.Events)+len(r.Access.Restrictions)+len(r.DeletedTopics) > 0 {
 			g.History = &r
 		}
 		return nil

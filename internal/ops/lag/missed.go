@@ -87,6 +87,27 @@ func (g *Group) MissedOffsets() (n int64) {
 	return n
 }
 
+// MissedDoubt returns the sentences that say what the brokers cannot know about the group's gaps, and what a seek costs if the
+// group has read the records after all. It is empty if no seek is suggested.
+func (g *Group) MissedDoubt() string {
+	hasSeek, isReused := false, false
+	for _, m := range g.Missed {
+		for _, x := range m.Gaps {
+			hasSeek = hasSeek || x.Seek != ""
+			isReused = isReused || x.Cause == wire.MissedByReuse.String()
+		}
+	}
+	const cost = "A seek makes the group process again what it has already read, even in transactions."
+	switch {
+	case !hasSeek:
+		return ""
+	case isReused:
+		return "The cause offsets-reused can be a false alarm: the brokers have not seen the consumer start from the committed " +
+			"offset, but it may have. " + cost
+	}
+	return cost
+}
+
 // AcceptCommand returns the `group accept` command line that clears the group's missed offset ranges.
 func (g *Group) AcceptCommand() string { return shell.Holdfast("group accept", g.Group).String() }
 

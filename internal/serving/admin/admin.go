@@ -55,6 +55,8 @@ type Options struct {
 	// Look returns what there is to see. It is called for every scrape, and safe for
 	// concurrent use.
 	Look func() View
+	// Now is the clock of userstats.User.CountedSince. Nil: a new user's counters do not begin at 0.
+	Now func() time.Time
 	// Select returns some partitions of one topic, and who writes to it with weak acks.
 	Select func(report.Selection) View
 	// Traffic returns what has been written and read here.
@@ -110,7 +112,9 @@ func New(o Options) *Server {
 
 func (s *Server) routes(o Options) http.Handler {
 	summary, mux := o.Summary, reportRoutes(o)
-	mux.Handle("GET /metrics", newScraper(o.Look))
+	metrics := newScraper(o.Look)
+	metrics.now = o.Now
+	mux.Handle("GET /metrics", metrics)
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), false) })
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), true) })

@@ -58,6 +58,7 @@
 //	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics
 //	scrape.go   GET /metrics: formats, and series that are streamed
+//	scrape_times.go  when each client has last scraped
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
 //	metrics_partitions.go  those of each partition and topic
 //	metrics_cleaner.go  those of compaction

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -11,9 +12,10 @@ import (
 
 // Latency holds the latency histograms of a broker.
 type Latency struct {
-	Requests  map[string]latency.Cumulative // Requests is keyed by the name of the API.
-	Fsync     latency.Cumulative
-	Followers map[kafka.BrokerID]latency.Cumulative
+	Requests   map[string]latency.Cumulative // Requests is keyed by the name of the API.
+	Fsync      latency.Cumulative
+	SlowFsyncs time.Duration // SlowFsyncs is the total time of the slow ones.
+	Followers  map[kafka.BrokerID]latency.Cumulative
 }
 
 // latency labels the causes of slow writes with broker ids, so that a query names the broker without a join.
@@ -29,6 +31,8 @@ func (e emitter) latency(v *View) {
 	}
 	e.histogram("holdfast_fsync_seconds", "Time that this broker's disk takes to make records durable: each group commit, and each "+
 		"sync of large batches in their segments.", l.Fsync, prometheus.Labels{"broker": self})
+	e.counter("holdfast_slow_fsync_seconds_total", "Time spent in fsyncs of over 50 ms. Its rate is about the share of writes that "+
+		"meet one, so it shows a disk that stalls now and then.", l.SlowFsyncs.Seconds(), "broker", self)
 	for id, h := range l.Followers {
 		e.histogram("holdfast_follower_wait_seconds", "How long a write waits for an in-sync follower's link and disk after the leader's "+
 			"own fsync, or after its append in page-cache mode. Each partition times one write per follower at once.", h,

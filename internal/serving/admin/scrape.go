@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -23,6 +24,8 @@ type scraper struct {
 	getView func() View
 	system  *prometheus.Registry
 	slots   chan struct{}
+	now     func() time.Time // If `now` is nil, every scrape counts as a client's first.
+	times   scrapeTimes
 }
 
 func newScraper(getView func() View) *scraper {
@@ -40,6 +43,10 @@ func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%d scrapes are under way already: try again later", scrapesInFlight), http.StatusServiceUnavailable)
 		return
 	}
+	var previous time.Time
+	if s.now != nil {
+		previous = s.times.swap(r, s.now())
+	}
 	v, own := s.getView(), prometheus.NewRegistry()
 	own.MustRegister(collector{&v})
 	built, err := prometheus.Gatherers{own, s.system}.Gather()
@@ -47,7 +54,7 @@ func (s *scraper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the metrics cannot be gathered: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
-	streams := slices.Concat(partitionStreams(&v), groupStreams(&v), userStreams(&v))
+	streams := slices.Concat(partitionStreams(&v), groupStreams(&v), userStreams(&v, previous))
 	if names := r.URL.Query()["name[]"]; len(names) > 0 {
 		built = slices.DeleteFunc(built, func(f *dto.MetricFamily) bool { return !slices.Contains(names, f.GetName()) })
 		streams = slices.DeleteFunc(streams, func(f stream) bool { return !slices.Contains(names, f.name) })

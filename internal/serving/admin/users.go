@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"net/http"
+	"time"
 
 	"holdfast/internal/serving/userstats"
 )
@@ -19,14 +20,17 @@ func userStats(get func() userstats.Report) http.HandlerFunc {
 	}
 }
 
-// userStreams returns the metrics by user. A user without a request has no series, so that a stranger's failed logins
-// create none.
-func userStreams(v *View) []stream {
+// userStreams returns the metrics by user. A user that has not connected has no series, so that a stranger's failed logins
+// create none. A user that is new since the client's previous scrape is shown with 0 this once, because increase() does not
+// count the first value of a series. `previous` is zero if there was no such scrape.
+func userStreams(v *View, previous time.Time) []stream {
 	byUser := func(name, help string, value func(userstats.Counts) float64) stream {
 		return stream{counter, name, help, func(e *exposition) {
 			for i := range v.Users {
-				u := &v.Users[i]
-				if u.Requests > 0 || u.Name == userstats.Others {
+				switch u := &v.Users[i]; {
+				case !previous.IsZero() && u.CountedSince.After(previous) && u.Name != userstats.Others:
+					e.put(0, "user", label(u.Name))
+				case u.Requests > 0 || !u.CountedSince.IsZero() || u.Name == userstats.Others:
 					e.put(value(u.Counts), "user", label(u.Name))
 				}
 			}

@@ -43,6 +43,7 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 			q.Topics[i].Topic = nil
 		}
 	}
+	a.noteDeletedTopics(r, &q)
 	if missing := a.missingTopics(r.Conn, &q, v); len(missing) > 0 {
 		who := r.sender()
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {

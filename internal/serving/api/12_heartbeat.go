@@ -20,6 +20,7 @@ func (a *API) heartbeat(r *Request) (*Reply, Pending) {
 		a.noteRequest(r, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrGroupAuthorizationFailed)
 		return respond(r, &wire.HeartbeatResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
+	a.o.Coord.NoteConnection(q.Group, q.MemberID, connectionOf(r))
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {
 		switch parts[0].Code {

@@ -26,6 +26,7 @@ func (a *API) syncGroup(r *Request) (*Reply, Pending) {
 	if !a.may(r.Conn, r.Header.Key, "Group", q.Group) {
 		return respond(r, &wire.SyncGroupResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
+	a.o.Coord.NoteConnection(q.Group, q.MemberID, connectionOf(r))
 	g := a.newGrouped(r, 1, syncWait)
 	g.members = true
 	return g.await(func(parts []groupsvc.Outcome) wire.Message {

@@ -15,7 +15,7 @@ package api
 //   - A topic that a restore or a link still fills has the read-only entry holdfast.copying.
 //   - Holdfast's commands also get the defaults that Kafka omits, which `cluster config get` shows.
 //   - tests/compat/settings/testdata/differences.txt lists the differences of single settings.
-//   - Broker loggers are listed without settings; client metrics have none.
+//   - The only broker logger is root (log_level.go). Client metrics have no settings.
 
 import (
 	"context"
@@ -123,7 +123,8 @@ func (a *API) describeResource(r *Request, q *wire.DescribeConfigsRequest,
 		if code, why := a.thisBroker(in.ResourceName); code != kafka.ErrNone {
 			return refuse(code, why)
 		}
-		return out // the level of the log is a flag of the program
+		out.Configs = a.describeLoggers(in.ConfigNames)
+		return out
 	case wire.ConfigResourceTypeClientMetrics, wire.ConfigResourceTypeGroupConfig:
 		if in.ResourceName == "" {
 			return refuse(kafka.ErrInvalidRequest, "the name is missing")

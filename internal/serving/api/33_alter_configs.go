@@ -35,7 +35,7 @@ func (a *API) alterConfigs(r *Request) (*Reply, Pending) {
 			change.Changes = append(change.Changes, controller.ConfigChange{Key: c.Name, Op: controller.ConfigSet, Value: c.Value})
 		}
 		if in.ResourceType == wire.ConfigResourceTypeBrokerLogger {
-			changes.results = append(changes.results, configOutcome{kafka.ErrInvalidRequest, "log levels cannot be changed over the protocol"})
+			changes.results = append(changes.results, configOutcome{kafka.ErrInvalidRequest, "a log level needs IncrementalAlterConfigs"})
 			continue
 		}
 		a.askFor(r, &changes, in.ResourceType, in.ResourceName, change)

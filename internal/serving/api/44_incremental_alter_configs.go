@@ -8,7 +8,7 @@ package api
 //     delete.topic.enable can be changed.
 //   - An unknown broker setting is INVALID_CONFIG, with the nearest name.
 //   - An unknown operation is INVALID_REQUEST, not UNKNOWN_SERVER_ERROR.
-//   - Broker loggers and client metrics have no settings to change.
+//   - The only broker logger is root (log_level.go). Client metrics have no settings to change.
 //   - A group has only the session timeout and the heartbeat interval of the consumer protocol.
 //     Kafka's other settings of groups are INVALID_CONFIG, with the reason.
 
@@ -31,6 +31,10 @@ func (a *API) incrementalAlterConfigs(r *Request) (*Reply, Pending) {
 		change, ok := incrementalChange(in)
 		if !ok {
 			changes.results = append(changes.results, configOutcome{kafka.ErrInvalidRequest, "unknown operation"})
+			continue
+		}
+		if in.ResourceType == wire.ConfigResourceTypeBrokerLogger {
+			changes.results = append(changes.results, a.alterLoggers(r, in.ResourceName, change.Changes, q.ValidateOnly))
 			continue
 		}
 		change.RemoveNow = in.RemoveNow

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/coordinator/groupgaps"
 	"holdfast/internal/coordinator/groupquery"
@@ -19,6 +20,7 @@ import (
 	"holdfast/internal/coordinator/sharepartitionsvc"
 	"holdfast/internal/coordinator/txnsvc"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/loglevel"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -28,6 +30,7 @@ import (
 	"holdfast/internal/security/audit"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/security/quota/usage"
+	"holdfast/internal/serving/deletedsvc"
 	"holdfast/internal/serving/dropsvc"
 	"holdfast/internal/serving/loginsvc"
 	"holdfast/internal/serving/quotasvc"
@@ -279,6 +282,11 @@ type Options struct {
 	Notices *groupgaps.Notifier
 	// Signs hears what becomes of the batches of producers.
 	Signs *dropsvc.Store
+	// Deleted hears of requests for deleted topics. It may be nil.
+	Deleted *deletedsvc.Watcher
+	// LogLevel changes the level of Log, and Send passes such a change on to another member. Both may be nil.
+	LogLevel *loglevel.Switch
+	Send     peer.Send
 	// Transactions coordinates them.
 	Transactions *txnsvc.Coordinator
 	// Verifier asks the coordinators of transactions.

@@ -76,11 +76,6 @@ func (a *API) configTarget(kind wire.ConfigResourceType, name string) (kafka.Err
 			return kafka.ErrNone, ""
 		}
 		return a.thisBroker(name)
-	case wire.ConfigResourceTypeBrokerLogger:
-		if code, why := a.thisBroker(name); code != kafka.ErrNone {
-			return code, why
-		}
-		return kafka.ErrInvalidConfig, "log levels cannot be changed over the protocol"
 	case wire.ConfigResourceTypeClientMetrics:
 		return kafka.ErrInvalidRequest, "client metrics are not supported"
 	case wire.ConfigResourceTypeGroupConfig:

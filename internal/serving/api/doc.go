@@ -73,6 +73,7 @@
 //	compact.go   compaction on request, and estimates of it
 //	go_on.go          leading on without records that no replica has
 //	undelete.go       undeleting and purging deleted topics
+//	deleted_use.go    deleted topics that clients still ask for
 //	intents.go        an operator asks for a drain, a decommission or a balance
 //	accept_losses.go  an operator accepts entries of the loss ledger
 //	weak_durability.go  logs warnings of topics with too few copies
@@ -90,6 +91,7 @@
 //	group_access.go   the ACLs and quotas of a group's consumers
 //	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
+//	log_level.go      the level of the broker's log
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)
 //	fetch_notifications.go  how they hear of what has changed

@@ -10,7 +10,10 @@ import (
 
 // acceptDrops applies to the whole cluster.
 func (a *API) acceptDrops(ctx context.Context, _ *Request, call drop.Call) (drop.Report, error) {
-	return a.o.Signs.Report(ctx, call), nil
+	report := a.o.Signs.Report(ctx, call)
+	var err error
+	report.DeletedTopics, err = a.acceptDeletedTopics(ctx, *call.Accept)
+	return report, err
 }
 
 // localDrops answers another broker, and applies only to this one.

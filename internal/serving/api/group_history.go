@@ -22,6 +22,7 @@ func (a *API) withHistory(c *Conn, d groupsvc.Described) wire.DescribeGroupsResp
 		delete(d.History.UnchangedMs, topic)
 	}
 	d.History.Access = a.accessOf(c, d)
+	d.History.DeletedTopics = a.deletedTopicsOf(c, d)
 	d.Group.History, _ = json.Marshal(d.History) // strings and finite numbers cannot fail
 	return d.Group
 }

@@ -320,6 +320,17 @@ func ownOperations() []ownOperation {
 			needs:       []need[drop.Call]{{permission: describesCluster}, {permission: altersCluster, orSecret: true}},
 			onlyBrokers: func(c drop.Call) bool { return c.Accept == nil || c.List != nil || c.Streams != nil || c.Refusals }}),
 
+		own(operation.GetLogLevel, (*API).getLogLevel, rules[kafka.BrokerID, operation.LogLevel]{
+			bytesMax: 256, wait: logLevelWait, audit: reads,
+			runs: atNamedMember, member: namedMember, forward: forwardLogLevel(operation.GetLogLevel, namedMember),
+			needs: []need[kafka.BrokerID]{{permission: permission{op: access.DescribeConfigs, resource: access.Cluster}}}}),
+		own(operation.SetLogLevel, (*API).setLogLevel, rules[operation.LogLevelChange, operation.LogLevel]{
+			bytesMax: 256, wait: logLevelWait, events: auditevents.ForLogLevel,
+			runs: atNamedMember, member: memberOfLevelChange, forward: forwardLogLevel(operation.SetLogLevel, memberOfLevelChange),
+			needs: []need[operation.LogLevelChange]{
+				{permission: permission{op: access.AlterConfigs, resource: access.Cluster}, orSecret: true},
+			}}),
+
 		// The registry also serves HTTP, so it asks for the permissions of each route itself; see schemaRows.
 		own(schema.Operation, (*API).callSchemas, rules[schema.Call, schema.Answer]{
 			bytesMax: schemaCallBytesMax, runs: atAnyBroker, audit: byHandler("the registry also serves HTTP")}),

@@ -16,9 +16,12 @@ import (
 )
 
 // ForAcceptedDrops returns the event of accepting producer errors.
-func ForAcceptedDrops(call drop.Call, report drop.Report, _ error) []audit.Change {
+func ForAcceptedDrops(call drop.Call, report drop.Report, err error) []audit.Change {
 	change := audit.Change{Kind: audit.DropEvidence, Action: "accept", Name: call.Accept.Query().Encode(),
-		Detail: fmt.Sprintf("the signs of %d producers", len(report.Producers))}
+		Detail: fmt.Sprintf("the signs of %d producers", len(report.Producers)), Result: resultOf(err)}
+	if len(report.DeletedTopics) > 0 {
+		change.Detail += fmt.Sprintf(", and %d deleted topics in use", len(report.DeletedTopics))
+	}
 	isUnconfirmed := func(f drop.ReportProblem) bool { return f.Cause == drop.Silent || f.Cause == drop.Unsaved }
 	if slices.ContainsFunc(report.BlindSpots, isUnconfirmed) {
 		change.Result = kafka.ErrRequestTimedOut

@@ -13,8 +13,8 @@ type Filter struct {
 	ClientID *string          `json:"client_id,omitempty"`
 }
 
-// selects reports whether the producer definitely matches the filter.
-func (f Filter) selects(w Writer) bool {
+// Selects reports whether the producer definitely matches the filter.
+func (f Filter) Selects(w Writer) bool {
 	return fits(f.Topic, w.Topic) && fits(f.User, w.User) && fits(f.ClientID, w.ClientID) && (f.ClientID == nil || !w.Others)
 }
 

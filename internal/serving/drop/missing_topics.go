@@ -92,7 +92,7 @@ func (t *MissingTopics) List(f Filter) (list []MissingTopic) {
 		if row.value.ExpectsCreation {
 			least = askingMin
 		}
-		if a := &row.value; !a.isAccepted && a.asks >= asksMin && a.Last.Sub(a.First) >= least && f.selects(w) {
+		if a := &row.value; !a.isAccepted && a.asks >= asksMin && a.Last.Sub(a.First) >= least && f.Selects(w) {
 			list = append(list, a.MissingTopic)
 		}
 	}
@@ -111,7 +111,7 @@ func (t *MissingTopics) Accept(f Filter, now time.Time) []MissingTopic {
 // Accepted returns the accepted clients that match the filter, in no particular order.
 func (t *MissingTopics) Accepted(f Filter) (list []Writer) {
 	for w, row := range t.table.rows {
-		if row.value.isAccepted && f.selects(w) {
+		if row.value.isAccepted && f.Selects(w) {
 			list = append(list, w)
 		}
 	}

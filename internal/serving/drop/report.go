@@ -46,6 +46,8 @@ type Report struct {
 	TelemetryOff []kafka.BrokerID `json:"telemetry_off,omitempty"`
 	// MissingTopics lists the clients that keep asking for a topic that does not exist, by topic, user and client id.
 	MissingTopics []MissingTopic `json:"missing_topics,omitempty"`
+	// DeletedTopics names the deleted topics in use whose warnings an Accept call has ended.
+	DeletedTopics []string `json:"deleted_topics,omitempty"`
 	// Throttled lists the clients that a quota has throttled recently, the longest throttled first.
 	Throttled []Throttling `json:"throttled,omitempty"`
 }

@@ -82,7 +82,7 @@ func (t *ThrottledClients) Expire(now time.Time) {
 func (t *ThrottledClients) List(f Filter) (list []Throttling) {
 	f.Topic = nil // A quota applies to all topics.
 	for key, row := range t.table.rows {
-		if f.selects(key.Writer) {
+		if f.Selects(key.Writer) {
 			list = append(list, row.value)
 		}
 	}

@@ -171,7 +171,7 @@ func (b *Tracker) Accept(f Filter) Part {
 	if f == (Filter{}) {
 		b.closeGap()
 	}
-	return b.remove(func(e *Entry, isEvidence bool) bool { return isEvidence && f.selects(e.Writer) })
+	return b.remove(func(e *Entry, isEvidence bool) bool { return isEvidence && f.Selects(e.Writer) })
 }
 
 // Expire removes the evidence whose latest record is older than `retention`, and the statistics of producers that

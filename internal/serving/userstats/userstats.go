@@ -61,6 +61,8 @@ type Report struct {
 type User struct {
 	Name string `json:"user"` // Name is the principal without "User:", as in a quota. See NameOf.
 	Counts
+	// CountedSince is when the broker began to count the user's traffic, or zero if the user has not connected.
+	CountedSince time.Time `json:"-"`
 	// Rate is that of the latest RateWindow, and Peak the highest of any. In a sum of brokers, Peak is an upper bound,
 	// because their peaks need not coincide.
 	Rate Rates `json:"rate"`

@@ -32,6 +32,7 @@ const (
 type entry struct {
 	counters
 	connections  int
+	countedSince time.Time
 	lastLogin    time.Time
 	lastUsed     time.Time // lastUsed is the latest login or disconnect. It is zero for a user that has only failed.
 	failedLogins int64
@@ -69,6 +70,9 @@ func (t *Table) Attach(c *Conn, who kafka.Principal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.admit(name)
+	if e.countedSince.IsZero() {
+		e.countedSince = e.lastLogin
+	}
 	e.connections++
 	c.table = t
 	c.user.Store(e)
@@ -174,7 +178,8 @@ func (t *Table) Report() userstats.Report {
 	for name, e := range t.users {
 		logins := userstats.Logins{Connections: e.connections, LastLogin: e.lastLogin, FailedLogins: e.failedLogins,
 			Failing: e.failures.Current(now)}
-		r.Users = append(r.Users, userstats.User{Name: name, Counts: e.read(), Rate: e.rate, Peak: e.peak, Logins: logins})
+		r.Users = append(r.Users, userstats.User{Name: name, Counts: e.read(), CountedSince: e.countedSince, Rate: e.rate,
+			Peak: e.peak, Logins: logins})
 		if recent := e.failures.Successes(now); len(recent) > 0 {
 			r.Successes[name] = recent
 		}

@@ -46,7 +46,7 @@ func TestTable_KeepsAUserThatHasDisconnected(t *testing.T) {
 	}
 	c.Close()
 	want := userstats.User{Name: "ann", Counts: userstats.Counts{BytesIn: 110, BytesOut: 7, Requests: 2, ThrottledSeconds: 1.5},
-		Logins: userstats.Logins{LastLogin: now.Now()}}
+		CountedSince: now.Now(), Logins: userstats.Logins{LastLogin: now.Now()}}
 	if got := figuresOf(table, "ann"); got != want {
 		t.Errorf("ann = %+v, want %+v", got, want)
 	}

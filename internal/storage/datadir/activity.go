@@ -13,6 +13,7 @@ type Activity struct {
 	Syncs       int64
 	Bytes       int64         // bytes appended to all logs
 	InRounds    time.Duration // the total duration of the completed flush rounds
+	Stalls      int64         // fsyncs that took at least diskstall.Stall
 }
 
 // Activity returns the current disk activity. The method takes no lock, because a lock holder may be blocked on the
@@ -27,5 +28,17 @@ func (d *Dir) Activity() Activity {
 		Syncs:    rounds + bulk + d.stats.Checkpoints.Load() + d.stats.Pieces.Load(),
 		Bytes:    d.Appended(),
 		InRounds: time.Duration(d.stats.Nanoseconds.Load()),
+		Stalls:   d.stats.Stalls.Load(),
+	}
+}
+
+// noteFsync counts a flush round or a sync of the bulk lane.
+func (s *Stats) noteFsync(took time.Duration) {
+	s.Fsyncs.Observe(took)
+	if took > diskstall.SlowFsync {
+		s.SlowNanoseconds.Add(int64(took))
+	}
+	if took >= diskstall.Stall {
+		s.Stalls.Add(1)
 	}
 }

@@ -254,6 +254,8 @@ type Stats struct {
 	ProducerBytes                   atomic.Int64 // the memory of the open logs' producer tables at present
 	// Fsyncs times the flush rounds and the syncs of the bulk lane, which are what acknowledgements wait for.
 	Fsyncs latency.Histogram
+	// SlowNanoseconds sums up those of them that were slow, and Stalls counts the stalls; see package diskstall.
+	SlowNanoseconds, Stalls atomic.Int64
 }
 
 // Open locks the directory, reads or founds its identity and replays its

@@ -80,7 +80,7 @@ func (d *Dir) flush(g *group) bool {
 		d.note(g, first, last, took)
 		d.stats.Rounds.Add(1)
 		d.stats.Nanoseconds.Add(int64(took))
-		d.stats.Fsyncs.Observe(took)
+		d.stats.noteFsync(took)
 		d.slow.Store(took > slowRound)
 	} else {
 		d.requeueNotes(g)
@@ -232,7 +232,7 @@ func (d *Dir) trySyncExtents(g *group) error {
 	}
 	d.stats.DirectSyncs.Add(int64(len(segments)))
 	began := d.o.Env.Clock.Now()
-	defer func() { d.stats.Fsyncs.Observe(d.o.Env.Clock.Since(began)) }()
+	defer func() { d.stats.noteFsync(d.o.Env.Clock.Since(began)) }()
 	if (gap || len(segments) > d.o.SyncAllAbove) && d.bulkWhole != nil && !apart {
 		for _, s := range segments {
 			if err := s.WriteOut(); err != nil { // what is in memory only no sync reaches

@@ -1,4 +1,4 @@
-// Package diskstall decides from periodic samples whether a disk is hung.
+// Package diskstall decides from periodic samples whether a disk is hung, and counts its recent stalls.
 //
 // The package does no I/O and does not compare brokers. Package diskstallsvc probes the disk and supplies the
 // samples.

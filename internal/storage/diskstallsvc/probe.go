@@ -38,6 +38,8 @@ type Reading struct {
 	Rate int64
 	// Hangs is how long the disk has been hung, or 0 if it is not hung.
 	Hangs time.Duration
+	// Stalls is the number of recent stalls; see diskstall.Stalls.
+	Stalls int
 	// Err is the error of the last probe write, or nil.
 	Err error
 }
@@ -46,9 +48,10 @@ type Reading struct {
 type Probe struct {
 	o      Options
 	device func() vfs.Traffic
-	// Only the sampling goroutine uses the next two fields.
-	watch diskstall.Detector
-	past  []tickCounters // the counters of the last rateTicks ticks, oldest first
+	// Only the sampling goroutine uses the next three fields.
+	watch  diskstall.Detector
+	stalls diskstall.Stalls
+	past   []tickCounters // the counters of the last rateTicks ticks, oldest first
 
 	mu struct {
 		sync.Mutex
@@ -120,7 +123,7 @@ func (p *Probe) sample() (was, is Reading) {
 	moved := max(now.own.Bytes-first.own.Bytes, now.device.Sum()-first.device.Sum())
 	was = p.mu.reading
 	is = Reading{Delay: max(took, p.watch.Age(probed)), Rate: moved / int64(rateTicks*diskstall.Tick/time.Second),
-		Hangs: p.watch.Hangs(), Err: p.mu.err}
+		Hangs: p.watch.Hangs(), Stalls: p.stalls.Observe(now.own.Stalls), Err: p.mu.err}
 	p.mu.reading = is
 	switch {
 	case was.Hangs == 0 && is.Hangs > 0:
