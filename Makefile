@@ -36,6 +36,11 @@ GOLDEN_PACKAGES = $(sort $(dir $(shell grep -rlE --include='*_test.go' 'goldente
   xargs grep -L '^//go:build rig')))
 GOLDEN_TESTS := ^Test(Golden|Scenarios|Codec_Encodings|JSONKeys)
 
+# Releases are built and proved with one version of Go, which the go command fetches. The other targets use the installed one.
+RELEASE_GO ?= go$(shell cat .github/go-version)
+dist prove prove-suites prove-oldest: export GOTOOLCHAIN = $(RELEASE_GO)
+rigs: export RELEASE_GO := local
+
 .DEFAULT_GOAL := help
 .PHONY: help dev build test test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules manual lint fuzz check accident rigs prove prove-suites prove-oldest prove-check bench gen screenshots dist install clean
 

@@ -25,7 +25,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: .github/go-version
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: matrix.stage == 'lint' || matrix.stage == 'rigs'
       - run: .ci/run ${{ matrix.stage }}
         if: matrix.stage != 'rigs'

@@ -27,8 +27,8 @@ jobs:
         with:
           go-version-file: .github/go-version
           cache: false # A release takes nothing from the runs of other workflows.
-      - uses: docker/setup-qemu-action@v3 # The compat image installs Debian's packages for arm64 too.
-      - uses: docker/setup-buildx-action@v3
+      - uses: docker/setup-qemu-action@v4 # The compat image installs Debian's packages for arm64 too.
+      - uses: docker/setup-buildx-action@v4
 
       - name: Name the release
         run: |
