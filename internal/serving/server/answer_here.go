@@ -5,9 +5,8 @@ import (
 	"holdfast/internal/serving/api"
 )
 
-// A reply that had to wait is normally written by the goroutine that drains the queue. While that goroutine rests, whoever
-// completes the request may borrow the queue and write the reply without waiting (decisions/0028). The queue stays `draining`
-// meanwhile, so the reader writes nothing and starts no goroutine. The resting goroutine is called for whatever is left.
+// A reply that had to wait is normally written by the drainer. While it sleeps, whoever completes the request may borrow
+// the queue and write the reply without waiting (decisions/0028). The drainer is called for whatever is left.
 
 // begunReply is a reply that has left the queue, and of which so many bytes are written. It belongs to whoever drains or has
 // borrowed the queue.
@@ -26,16 +25,15 @@ func (c *conn) answerHere(p api.Pending) {
 	c.returnQueue(c.finishHead(&head) && c.tryWrite(head.reply))
 }
 
-// borrowQueue takes the queue from the resting goroutine, if p is the only reply that is owed. An encrypted connection is
+// borrowQueue takes the queue from the sleeping drainer, if p is the only reply that is owed. An encrypted connection is
 // never borrowed, because crypto/tls cannot continue a write that has stopped halfway.
 func (c *conn) borrowQueue(p api.Pending) (head entry, ok bool) {
 	c.queue.Lock()
 	defer c.queue.Unlock()
-	if !c.queue.resting || len(c.queue.entries) != 1 || c.queue.entries[0].pending != p || c.stream != c.nc {
+	if len(c.queue.entries) != 1 || c.queue.entries[0].pending != p || c.stream != c.nc {
 		return entry{}, false
 	}
-	c.queue.resting, c.queue.awaitsCall = false, false
-	return c.queue.entries[0], true
+	return c.queue.entries[0], c.queue.writer.borrow()
 }
 
 // tryWrite reports whether it has written the whole reply without waiting. Otherwise the reply stays in c.begun.
@@ -61,15 +59,14 @@ func (c *conn) writeBegun() bool {
 	return alive
 }
 
-// returnQueue lets the goroutine rest on if it has nothing to do and has not woken up meanwhile, and otherwise calls it.
+// returnQueue lets the drainer sleep on if it has nothing to do and has not woken up meanwhile, and otherwise calls it.
 func (c *conn) returnQueue(isWritten bool) {
 	c.queue.Lock()
-	isIdle := isWritten && len(c.queue.entries) == 0 && !c.queue.awaitsCall
-	c.queue.resting, c.queue.draining = isIdle, !isIdle
+	action := c.queue.writer.giveBack(isWritten && len(c.queue.entries) == 0)
 	c.queue.Unlock()
-	if isIdle {
-		c.freed()
+	if action == callDrainer {
+		c.more <- struct{}{}
 	} else {
-		c.more <- struct{}{} // This never waits: only the one who has ended a rest sends.
+		c.freed()
 	}
 }

@@ -26,11 +26,13 @@ type conn struct {
 	nc net.Conn // to be closed, and for deadlines
 	// stream carries the bytes: nc, or what encrypts it. It changes before the first request,
 	// and in the handshake of a broker, when no reply is owed.
-	stream   net.Conn
-	socket   *socket // of nc; nil where it is none
-	ip       string
-	listener *Listener
-	api      api.Conn
+	stream net.Conn
+	// gathering is `stream` for writing, if a client speaks TLS. Otherwise it is nil.
+	gathering *gatheringConn
+	socket    *socket // of nc; nil where it is none
+	ip        string
+	listener  *Listener
+	api       api.Conn
 	// reserved: there are as many connections as clients may have. This one has to
 	// prove that it is a broker's.
 	reserved bool
@@ -83,23 +85,18 @@ type conn struct {
 	// endWait is set while the reader waits for a reservation, and ends that wait.
 	endWait atomic.Pointer[context.CancelFunc]
 
-	// The goroutine that has drained the queue rests until there is something to do or
-	// the watch comes by, for a new one would have to grow its stack again.
-	more   chan struct{} // capacity 1: to who rests, who is then not resting any more
-	retire chan struct{} // without capacity: heard by who rests
-	alarm  clock.Timer   // pokes when the reply that who rests waits for is due
+	// These wake the sleeping drainer, as do `wake` and `gone`. See writerState.
+	more   chan struct{} // It carries a call to drain, and has capacity 1.
+	retire chan struct{} // The watch ends the drainer through it. It has no capacity.
+	alarm  clock.Timer   // It pokes at the deadline of the reply for which the drainer sleeps.
 	begun  begunReply
 
 	queue struct {
 		sync.Mutex
-		entries  []entry // replies that are owed, in request order
-		bytes    int     // of those that are ready
-		asked    int     // bytes of the requests that they answer
-		draining bool    // a goroutine writes them, or rests until the first may be ready
-		resting  bool    // a goroutine rests
-		woken    bool    // it has heard a poke while nothing was owed
-		// awaitsCall is true if the goroutine has woken up to find its rest ended by another, and now listens only to `more`.
-		awaitsCall bool
+		entries []entry // replies that are owed, in request order
+		bytes   int     // of those that are ready
+		asked   int     // bytes of the requests that they answer
+		writer  writerState
 	}
 }
 
@@ -424,7 +421,7 @@ func (c *conn) answer(e entry) bool {
 func (c *conn) idle() bool {
 	c.queue.Lock()
 	defer c.queue.Unlock()
-	return !c.queue.draining
+	return !c.queue.writer.isOwed()
 }
 
 // push queues e and waits while the queue is full. due, when it is set, says that e was not
@@ -438,23 +435,17 @@ func (c *conn) push(e entry, due time.Time) bool {
 			c.queue.asked += e.asked
 			pressed := c.pressedLocked()
 			c.owes(e.size())
-			start, rests := !c.queue.draining, c.queue.resting
-			quiet := !due.IsZero() && rests && !c.queue.woken && !c.stop.Load()
-			c.queue.draining = true
-			if start {
-				c.queue.resting, c.queue.woken = quiet, false
-			}
+			action := c.queue.writer.queued(!due.IsZero() && !c.stop.Load())
 			c.queue.Unlock()
-			switch {
-			case !start:
-			case quiet:
+			switch action {
+			case setAlarm:
 				c.alarm.Reset(max(0, due.Sub(c.s.o.Clock.Now())))
 				if c.isGone() {
 					c.alarm.Stop() // nobody else does any more
 				}
-			case rests:
+			case callDrainer:
 				c.more <- struct{}{}
-			default:
+			case startDrainer:
 				c.startDraining()
 			}
 			return !pressed || c.ease()
@@ -472,42 +463,34 @@ func (c *conn) push(e entry, due time.Time) bool {
 // startDraining makes a goroutine that drains the queue.
 func (c *conn) startDraining() {
 	c.s.group.Go(func() {
-		for c.drain() && c.rest() {
+		for c.drain() && c.sleep() {
 		}
 	})
 }
 
-// rest waits until there is more to drain. It is false when that is another
-// goroutine's matter, or nobody's.
-func (c *conn) rest() bool {
-	c.queue.Lock()
-	if c.queue.resting || c.queue.draining {
-		c.queue.Unlock()
-		return false
-	}
-	c.queue.resting = true
-	c.queue.Unlock()
+// sleep waits until there is more to drain. It returns false if the drainer's goroutine should end.
+func (c *conn) sleep() bool {
 	for {
-		poked := false
+		isPoked := false
 		select {
 		case <-c.more:
 			return true
 		case <-c.wake:
-			poked = true
+			isPoked = true
 		case <-c.retire:
 		case <-c.gone:
 		}
 		c.queue.Lock()
-		called, owed := !c.queue.resting, c.queue.draining
-		c.queue.resting = poked && !owed && !called
-		c.queue.woken, c.queue.awaitsCall = c.queue.resting, called
+		action := c.queue.writer.woke(isPoked)
 		c.queue.Unlock()
-		switch {
-		case called:
+		switch action {
+		case awaitCall:
 			<-c.more
 			return true
-		case owed || !poked:
-			return owed
+		case drainNow:
+			return true
+		case endDrainer:
+			return false
 		}
 	}
 }
@@ -549,7 +532,7 @@ func (c *conn) takeReady(dst []*api.Reply) (ready []*api.Reply, more bool) {
 		c.queue.Lock()
 		if len(c.queue.entries) == 0 {
 			if len(dst) == 0 {
-				c.queue.draining = false
+				c.queue.writer.drained()
 				c.queue.Unlock()
 				c.freed()
 				return dst, false
@@ -637,7 +620,7 @@ func (c *conn) abandon() {
 	c.queue.Lock()
 	entries, bytes := c.queue.entries, c.queue.bytes
 	c.queue.entries, c.queue.bytes, c.queue.asked = nil, 0, 0
-	c.queue.draining = false
+	c.queue.writer.abandoned()
 	c.queue.Unlock()
 	c.owes(-bytes)
 	for i := range entries {
@@ -663,7 +646,7 @@ func (c *conn) busy() bool { return c.leaving.Load() || c.owing() }
 func (c *conn) owing() bool {
 	c.queue.Lock()
 	defer c.queue.Unlock()
-	return c.queue.draining || c.writeSince.Load() != 0 || c.handling.Load()
+	return c.queue.writer.isOwed() || c.writeSince.Load() != 0 || c.handling.Load()
 }
 
 // stopReading ends the reader at the next frame boundary.

@@ -7,7 +7,7 @@
 //
 // Each connection has one goroutine that reads and begins requests. Replies that
 // are ready at once are written by that goroutine; when a reply has to wait, a
-// second goroutine drains the queue for as long as it is not empty, and rests a
+// second goroutine drains the queue for as long as it is not empty, and sleeps a
 // moment in case there is more. An idle connection therefore costs one goroutine and
 // one small buffer. Whoever completes a lone write may write its reply, but never waits
 // for the client.
@@ -66,10 +66,12 @@
 //	server.go   listeners, accept, limits, stop
 //	reserve.go  connections of brokers and operators beyond the limits
 //	conn.go     one connection: frames in, replies out
+//	writer_state.go  who may write the replies
 //	connections.go  who uses the open connections, for reports
 //	order.go    a request that waits for earlier ones
 //	tls.go      the first byte on a listener with TLS, and who a certificate names
 //	handshakes.go  their number, their time and their share of the processor
+//	tls_gather.go  several TLS records leave with one system call
 //	decrypt.go  the next request is decrypted while one is appended
 //	handshake_slots.go  which of them is next
 //	press.go    a client that is not read while much of what it sent waits

@@ -42,6 +42,7 @@ type handshake struct {
 	// answered is true once the broker has sent data to the client, so that any further data from the client
 	// continues the handshake.
 	answered bool
+	gatherer recordGatherer
 
 	// When the current wait for the client began, minus the duration of earlier waits. It is 0 while not waiting.
 	since atomic.Int64
@@ -117,8 +118,11 @@ func (h *handshake) Read(p []byte) (int, error) {
 // Write implements net.Conn.
 func (h *handshake) Write(p []byte) (int, error) {
 	h.answered = true
-	return h.c.writing.through(h.Conn).Write(p)
+	return h.gatherer.write(h.socket(), p)
 }
+
+// socket returns the connection to which TLS records are written.
+func (h *handshake) socket() net.Conn { return h.c.writing.through(h.Conn) }
 
 // acquireSlot waits until this handshake may use the CPU. It returns false if the connection closes first.
 func (h *handshake) acquireSlot() bool {

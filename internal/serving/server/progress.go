@@ -53,8 +53,8 @@ func (c *conn) isStuck(now int64) bool {
 	return false
 }
 
-// expire closes the connection when it is idle or slow for too long. It sends the
-// goroutine home that rests.
+// expire closes the connection when it is idle or slow for too long. It also ends
+// a sleeping drainer.
 func (c *conn) expire(now int64) {
 	clock.Signal(c.retire)
 	l := c.s.o.Limits

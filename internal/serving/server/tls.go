@@ -63,7 +63,7 @@ func (c *conn) openTLS() bool {
 		}
 		return false
 	}
-	c.stream = t
+	c.stream, c.gathering = t, &gatheringConn{Conn: t, below: h}
 	c.s.stats.Handshakes.Add(1)
 	if shown := t.ConnectionState().PeerCertificates; len(shown) > 0 {
 		return c.setCertPrincipal(shown[0])

@@ -112,7 +112,12 @@ func (c *conn) writeRecords(r *api.Reply) bool {
 }
 
 // out returns the stream to which replies are written.
-func (c *conn) out() net.Conn { return c.writing.through(c.stream) }
+func (c *conn) out() net.Conn {
+	if c.gathering != nil && c.stream == c.gathering.Conn {
+		return c.gathering
+	}
+	return c.writing.through(c.stream)
+}
 
 func (c *conn) writePlain(b net.Buffers) (err error) {
 	_, encrypted := c.stream.(*tls.Conn)
