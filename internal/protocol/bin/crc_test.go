@@ -7,11 +7,11 @@ import (
 
 func TestCombineCRC32C_IsTheChecksumOfBoth(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	b := make([]byte, 1<<21)
+	b := make([]byte, 1<<24+1<<17)
 	for i := range b {
 		b[i] = byte(r.Uint32())
 	}
-	for _, length := range []int{0, 1, 2, 3, 7, 8, 9, 61, 4095, 4096, 65_537, 1 << 20, 1<<21 - 30} {
+	for _, length := range []int{0, 1, 2, 3, 7, 8, 9, 61, 255, 256, 4095, 4096, 65_535, 65_537, 1 << 20, 1<<21 - 30, 1<<24 + 65_793} {
 		for _, split := range []int{0, 1, 21, 30} {
 			whole := b[:split+length]
 			got := CombineCRC32C(CRC32C(whole[:split]), CRC32C(whole[split:]), int64(length))

@@ -167,7 +167,10 @@ const maxOffset kafka.Offset = 1<<63 - 1 - 1<<32
 
 // Verify checks that b is one whole batch and that its CRC32C matches. Errors
 // are *CorruptionError.
-func Verify(b []byte) error {
+func Verify(b []byte) error { return VerifySummed(b, Checksum(b)) }
+
+// VerifySummed is Verify for a caller that already has the result of Checksum.
+func VerifySummed(b []byte, sum uint32) error {
 	h, err := ParseHeader(b)
 	if err != nil {
 		return err
@@ -178,7 +181,7 @@ func Verify(b []byte) error {
 	case len(b) > h.Size():
 		return corrupt(h.BaseOffset, ErrLength, "%d bytes after the batch", len(b)-h.Size())
 	}
-	if sum := Checksum(b); sum != h.CRC {
+	if sum != h.CRC {
 		return corrupt(h.BaseOffset, ErrChecksum, "stored %08x, computed %08x", h.CRC, sum)
 	}
 	return nil

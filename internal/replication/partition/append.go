@@ -179,7 +179,7 @@ func validationRules(c *config.Topic, r *AppendRequest, now kafka.Timestamp) rec
 // validate verifies the batch's checksum and structure, and converts it to the topic's codec and append time. It sets
 // b.Header or b.Invalid, and returns the checksums that the log need not compute again.
 func (p *Partition) validate(b *producer.Batch, c *config.Topic, rules record.Rules) log.Sums {
-	sums := p.log.Sum(b.Records)
+	sums := p.log.Sum(b.Records, 0)
 	var err error
 	b.Header, err = record.ValidateSummed(b.Records, sums.Batch, rules)
 	if err == nil && c.CompressionType != config.CompressionProducer {

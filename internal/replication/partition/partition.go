@@ -147,13 +147,14 @@ type Partition struct {
 	faulty       *faulty      // nil but in builds that plant faults
 	planted      Faults
 
-	lagMax   time.Duration
-	outward  *outward
-	lost     kafka.Offset    // the high watermark that the log was found below; NoOffset
-	turn     turn.Turn       // held by who changes the role, or a follower's log
-	keeping  turn.Turn       // held by who copies what is to be cut off, and taken before the turn
-	trimming turn.Turn       // held by who deletes records without the metadata, see Tiered.lockUntiered
-	received []record.Header // of the answer that is being taken over; the turn's
+	lagMax       time.Duration
+	outward      *outward
+	lost         kafka.Offset    // the high watermark that the log was found below; NoOffset
+	turn         turn.Turn       // held by who changes the role, or a follower's log
+	keeping      turn.Turn       // held by who copies what is to be cut off, and taken before the turn
+	trimming     turn.Turn       // held by who deletes records without the metadata, see Tiered.lockUntiered
+	received     []record.Header // of the answer that is being taken over; the turn's
+	receivedSums []log.Sums      // of the same batches
 
 	mu struct {
 		sync.Mutex

@@ -301,18 +301,22 @@ const receivedKeep = 64
 
 func (p *Partition) forgetReceived() {
 	if cap(p.received) > receivedKeep {
-		p.received = nil
+		p.received, p.receivedSums = nil, nil
 	}
 }
 
-// examine verifies the batches of an answer and lists their headers in p.received. See follower.Step for `clips`.
+// examine verifies the batches of an answer and lists them in p.received and p.receivedSums.
+// See follower.Step for `clips`.
 func (p *Partition) examine(r *Replicated, clips bool) error {
-	p.received = p.received[:0]
+	p.received, p.receivedSums = p.received[:0], p.receivedSums[:0]
 	next, epoch := r.From, max(p.log.LastEpoch(), 0)
 	for b := r.Records; len(b) > 0; {
+		var sums log.Sums
 		h, err := record.ParseHeader(b)
 		if err == nil {
-			err = record.Verify(b[:min(len(b), h.Size())])
+			batch := b[:min(len(b), h.Size())]
+			sums = p.log.Sum(batch, len(r.Records)-len(b))
+			err = record.VerifySummed(batch, sums.Batch)
 		}
 		if err == nil && clips {
 			clips = false
@@ -329,6 +333,7 @@ func (p *Partition) examine(r *Replicated, clips bool) error {
 			return p.unfit(next, fmt.Errorf("a batch of leader epoch %d after %d, from the leader of %d", h.LeaderEpoch, epoch, r.Epoch))
 		}
 		p.received = append(p.received, h)
+		p.receivedSums = append(p.receivedSums, sums)
 		next, epoch, b = h.End(), h.LeaderEpoch, b[h.Size():]
 	}
 	return nil
@@ -371,13 +376,13 @@ func (p *Partition) appendReceivedLocked(r *Replicated) error {
 	if p.servesConsumers() {
 		appendRun = p.log.AppendReplica
 	}
-	for headers := p.received; len(headers) > 0; {
+	for headers, sums := p.received, p.receivedSums; len(headers) > 0; {
 		n, size := 1, headers[0].Size()
 		for n < len(headers) && int64(size+headers[n].Size()) <= c.SegmentBytes {
 			size += headers[n].Size()
 			n++
 		}
-		span, err := appendRun(data[:size], headers[:n], now, r.Dates)
+		span, err := appendRun(data[:size], headers[:n], now, r.Dates, sums[:n]...)
 		if err != nil {
 			if !errors.Is(err, log.ErrNoSpace) && !p.log.MayRetry(err) {
 				p.failLocked(err)
@@ -404,7 +409,7 @@ func (p *Partition) appendReceivedLocked(r *Replicated) error {
 		if t := p.copyThrottleLocked(); t != nil {
 			t.take(span.Length)
 		}
-		data, headers = data[size:], headers[n:]
+		data, headers, sums = data[size:], headers[n:], sums[n:]
 	}
 	return nil
 }

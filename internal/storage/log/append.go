@@ -39,31 +39,31 @@ type Span struct {
 // the log as it was; after any other the log is offline. Append does not wait for the
 // disk; nothing of data is kept.
 func (l *Log) Append(data []byte, headers []record.Header, now kafka.Timestamp) (Span, error) {
-	return l.AppendSummed(data, headers, now, Sums{})
+	return l.AppendSummed(data, headers, now)
 }
 
-// AppendSummed is Append with what Sum said of data, which is one batch.
-func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Timestamp, sums Sums) (Span, error) {
+// AppendSummed is Append with what Sum said of each batch.
+func (l *Log) AppendSummed(data []byte, headers []record.Header, now kafka.Timestamp, sums ...Sums) (Span, error) {
 	if c := l.settings(); int64(len(data)) > c.SegmentBytes {
 		return Span{}, fmt.Errorf("append %d bytes to %s, where segment.bytes is %d: %w", len(data), l.dir, c.SegmentBytes, ErrTooLarge)
 	}
 	return l.append(data, headers, now, appendOptions{sums: sums})
 }
 
-// AppendReplica is Append for what another replica has appended before: it was
+// AppendReplica is AppendSummed for what another replica has appended before: it was
 // accepted, whatever segment.bytes is now. from are the dates that the records have there.
-func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return l.append(data, headers, now, appendOptions{from: from})
+func (l *Log) AppendReplica(data []byte, headers []record.Header, now kafka.Timestamp, from Dates, sums ...Sums) (Span, error) {
+	return l.append(data, headers, now, appendOptions{sums: sums, from: from})
 }
 
 // AppendUncached is AppendReplica for records that nobody is expected to read soon. Large ones bypass the page cache.
-func (l *Log) AppendUncached(data []byte, headers []record.Header, now kafka.Timestamp, from Dates) (Span, error) {
-	return l.append(data, headers, now, appendOptions{from: from, isUncached: true})
+func (l *Log) AppendUncached(data []byte, headers []record.Header, now kafka.Timestamp, from Dates, sums ...Sums) (Span, error) {
+	return l.append(data, headers, now, appendOptions{sums: sums, from: from, isUncached: true})
 }
 
 // appendOptions are what the kinds of Append differ in.
 type appendOptions struct {
-	sums       Sums
+	sums       []Sums
 	from       Dates
 	isUncached bool
 }
@@ -82,9 +82,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 	if !isStaged { // Otherwise a reader may get the bytes from the disk.
 		s.trust.noteWritten(at, s.position.size, l.uptime())
 	}
-	if !s.position.sums.addSummed(data, headers[0].CRC, o.sums) {
-		s.position.sums.add(data)
-	}
+	s.position.sums.addBatches(data, headers, o.sums)
 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
@@ -107,7 +105,7 @@ func largest(headers []record.Header) (size int) {
 
 // combineFrom is the size of a batch from which on its own checksum is carried
 // over instead of reading it again.
-const combineFrom = 64 << 10
+const combineFrom = 4 << 10
 
 // spanChecksum is the CRC32C of data. The checksum of a batch covers everything
 // behind the field itself, and it was verified; only what is before is summed anew.

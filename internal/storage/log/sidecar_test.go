@@ -53,7 +53,7 @@ func TestBlockSums_FromTheBatch(t *testing.T) {
 	for _, at := range []int64{0, 1, 100, logfile.BlockSize - 100, logfile.BlockSize - 62, logfile.BlockSize - 61, logfile.BlockSize - 60,
 		logfile.BlockSize - 22, logfile.BlockSize - 21, logfile.BlockSize - 20, logfile.BlockSize - 1} {
 		first := logfile.BlockSize - int(at)
-		for _, length := range []int{first - 1, first, first + 1, first + logfile.BlockSize - 1, first + logfile.BlockSize,
+		for _, length := range []int{record.HeaderSize, first / 2, first - 1, first, first + 1, first + logfile.BlockSize - 1, first + logfile.BlockSize,
 			first + logfile.BlockSize + 1, first + 2*logfile.BlockSize} {
 			if length < record.HeaderSize {
 				continue
@@ -82,13 +82,13 @@ func TestSum_OfAppendsInTurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		sums, before := l.Sum(data), l.active().position.sums
+		sums, before := l.Sum(data, 0), l.active().position.sums
 		record.SetBase(data, l.End(), 0)
 		h, err := record.ParseHeader(data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if before.full = slices.Clone(before.full); len(sums.ends) > 0 && !before.addSummed(data, h.CRC, sums) {
+		if before.full = slices.Clone(before.full); !before.addSummed(data, h.CRC, sums) {
 			t.Errorf("append %d of %d bytes looks at them again", i, len(data))
 		}
 		if _, err := l.AppendSummed(data, []record.Header{h}, kafka.Timestamp(1000), sums); err != nil {

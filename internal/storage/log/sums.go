@@ -61,22 +61,22 @@ type Sums struct {
 	ends  []uint32 // CRC32C of [record.ChecksumFrom, first + k BlockSize)
 }
 
-// Sum returns the checksums of batch for where the next append goes now. Where another one
-// comes between, the ends are elsewhere, and AppendSummed looks at the bytes again.
-func (l *Log) Sum(batch []byte) Sums {
+// Sum returns the checksums of a batch that will lie `ahead` bytes after the present end of the log. If it goes
+// elsewhere, because another append or a roll comes between, its append reads the bytes again.
+func (l *Log) Sum(batch []byte, ahead int) Sums {
 	if len(batch) < combineFrom {
 		return Sums{Batch: record.Checksum(batch)}
 	}
 	l.mu.Lock()
 	size := l.activeLocked().size
 	l.mu.Unlock()
-	return sumsAt(size, batch)
+	return sumsAt(size+int64(ahead), batch)
 }
 
 // sumsAt returns the checksums of batch at position at of a segment.
 func sumsAt(at int64, batch []byte) Sums {
 	s, from := Sums{first: logfile.BlockSize - int(at%logfile.BlockSize)}, record.ChecksumFrom
-	if s.first >= record.HeaderSize {
+	if s.first >= record.HeaderSize && s.first <= len(batch) {
 		s.ends = make([]uint32, 0, len(batch)/logfile.BlockSize+1)
 		for end := s.first; end <= len(batch); end += logfile.BlockSize {
 			s.Batch = bin.UpdateCRC32C(s.Batch, batch[from:end])
@@ -87,14 +87,31 @@ func sumsAt(at int64, batch []byte) Sums {
 	return s
 }
 
+// addBatches is add for whole batches. `sums` has one entry for each of them, or none.
+func (b *blockSums) addBatches(data []byte, headers []record.Header, sums []Sums) {
+	for i := range sums {
+		batch := data[:headers[i].Size()]
+		if !b.addSummed(batch, headers[i].CRC, sums[i]) {
+			b.add(batch)
+		}
+		data = data[len(batch):]
+	}
+	b.add(data)
+}
+
 // addSummed is add for one batch with the checksum crc, where s is right for it. Since s was
 // made its header may have got another time and crc with it. All that is before the first
 // end, so that the parts have the same checksums where the whole has.
 func (b *blockSums) addSummed(batch []byte, crc uint32, s Sums) bool {
-	if len(s.ends) == 0 || b.ignore > 0 || b.filled+s.first != logfile.BlockSize || s.Batch != crc {
+	if s.first < record.HeaderSize || b.ignore > 0 || b.filled+s.first != logfile.BlockSize || s.Batch != crc {
 		return false
 	}
 	head := bin.UpdateCRC32C(b.partial, batch[:record.ChecksumFrom])
+	if len(s.ends) == 0 { // The batch ends inside the block.
+		b.partial = bin.CombineCRC32C(head, crc, int64(len(batch)-record.ChecksumFrom))
+		b.filled += len(batch)
+		return true
+	}
 	b.full = append(b.full, bin.CombineCRC32C(head, s.ends[0], int64(s.first-record.ChecksumFrom)))
 	// What is behind a part has the checksum of both without that of the part.
 	for k, end := range s.ends[1:] {
