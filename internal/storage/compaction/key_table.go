@@ -40,6 +40,8 @@ type keyTable struct {
 	// hints is a Bloom filter with 8 bits per slot, in which each key sets one bit. The filter fits into the CPU
 	// cache and avoids nine out of ten searches for absent keys.
 	hints []byte
+	// loaded only keeps the compiler from leaving out the reads of `load`.
+	loaded uint64
 }
 
 const slotsFirst = 256
@@ -67,6 +69,17 @@ func (t *keyTable) find(lo, hi uint64) (at int, found bool) {
 			return at, false
 		}
 		at = t.after(at)
+	}
+}
+
+// load brings the slots at which the searches for these hashes start into the CPU's cache.
+func (t *keyTable) load(hashes []slot) {
+	if len(t.slots) == 0 {
+		return
+	}
+	for i := range hashes {
+		at := t.home(hashes[i].lo)
+		t.loaded += t.slots[at].lo + uint64(t.slots[t.after(at)].end)
 	}
 }
 

@@ -119,11 +119,11 @@ func (r *Round) Mark(h *record.Header, x *record.Record) bool {
 
 // HasMarkedAll reports whether every superseded offset fitted into the set of marked offsets. If not, the current
 // pass must be the last, because only its key table shows that the unmarked records are superseded.
-func (r *Round) HasMarkedAll() bool { return !r.latest.marked.overflowed }
+func (r *Round) HasMarkedAll() bool { return r.latest.hasMarkedAll() }
 
 // ForgetKeys empties the key table for the next pass.
 func (r *Round) ForgetKeys() {
-	r.latest.table.reset()
+	r.latest.forgetKeys()
 	r.full = false
 }
 
@@ -167,14 +167,7 @@ func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed boo
 	case h.Attributes.Control():
 		return batch, false, nil
 	}
-	r.thin.Reset()
-	r.cursor.Open(batch, h)
-	for x := (record.Record{}); r.cursor.Next(&x); {
-		if r.Decide(h, &x).Stays() {
-			r.thin.Keep(r.cursor.Bytes(), x.Timestamp)
-		}
-	}
-	if err := r.cursor.Err(); err != nil {
+	if err := r.collectKept(batch, h); err != nil {
 		return nil, false, err
 	}
 	if r.thin.Count() == 0 && !r.terms.keepsHeader(h) {
@@ -188,4 +181,19 @@ func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed boo
 	}
 	r.out, err = r.thin.Build(r.out[:0], *h)
 	return r.out, true, err
+}
+
+// collectKept puts the records that stay of a data batch into r.thin.
+func (r *Round) collectKept(batch []byte, h *record.Header) error {
+	r.thin.Reset()
+	if r.latest.supersedesAll(h) {
+		return nil
+	}
+	r.cursor.Open(batch, h)
+	for x := (record.Record{}); r.cursor.Next(&x); {
+		if r.Decide(h, &x).Stays() {
+			r.thin.Keep(r.cursor.Bytes(), x.Timestamp)
+		}
+	}
+	return r.cursor.Err()
 }

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
 // For each key that fits into a key table, an offset set has room for marksPerKey adjacent offsets, which take 2
@@ -44,6 +45,20 @@ func (s *offsetSet) has(offset kafka.Offset) bool {
 	return p != nil && p[word]&bit != 0
 }
 
+// hasAll reports whether the set has every offset of a batch.
+func (s *offsetSet) hasAll(h *record.Header) bool {
+	for offset := h.BaseOffset; offset < h.End(); {
+		number, word, bit := s.place(offset)
+		n := min(h.End()-offset, 64-offset%64, (number+1)<<s.pageBits-offset) // the offsets that share the word
+		mask := bit<<n - bit
+		if p := s.pages[number]; p == nil || p[word]&mask != mask {
+			return false
+		}
+		offset += n
+	}
+	return true
+}
+
 func (s *offsetSet) add(offset kafka.Offset) {
 	number, word, bit := s.place(offset)
 	p := s.pages[number]
@@ -64,7 +79,12 @@ func (s *offsetSet) add(offset kafka.Offset) {
 type supersededTracker struct {
 	table  keyTable
 	marked offsetSet
+	// pending are noted records that are not in the table yet, although it has room for them. They enter it together, so
+	// that their cache misses overlap. Whatever reads `table` or `marked` calls flush first.
+	pending []slot
 }
+
+const pendingMax = 64
 
 func newSupersededTracker(t *Params) supersededTracker {
 	return supersededTracker{table: keyTable{secret: t.Secret, maxKeys: t.Keys}, marked: newOffsetSet(t.Keys)}
@@ -73,16 +93,34 @@ func newSupersededTracker(t *Params) supersededTracker {
 // note registers a record that may supersede older records with its key. The result is false if the key table has
 // no room for the key.
 func (n *supersededTracker) note(key []byte, offset kafka.Offset) bool {
-	before, room := n.table.raise(key, offset)
-	if before != kafka.NoOffset && before < offset {
-		n.marked.add(before)
+	lo, hi := n.table.hash(key)
+	n.pending = append(n.pending, slot{lo, hi, offset + 1})
+	if len(n.pending) < pendingMax && n.table.n+len(n.pending) <= n.table.maxKeys {
+		return true
 	}
-	return room
+	return n.flush()
+}
+
+// flush enters the pending records, and reports whether the table had room for the last one.
+func (n *supersededTracker) flush() (hasRoom bool) {
+	if len(n.pending) > 1 {
+		n.table.load(n.pending)
+	}
+	for _, s := range n.pending {
+		var before kafka.Offset
+		before, hasRoom = n.table.raiseHash(s.lo, s.hi, s.end-1)
+		if before != kafka.NoOffset && before < s.end-1 {
+			n.marked.add(before)
+		}
+	}
+	n.pending = n.pending[:0]
+	return hasRoom
 }
 
 // mark reports whether the key table has a later record with the given key. If so, mark adds the offset to the set
 // of superseded offsets.
 func (n *supersededTracker) mark(key []byte, offset kafka.Offset) bool {
+	n.flush()
 	superseded := n.table.get(key) > offset
 	if superseded {
 		n.marked.add(offset)
@@ -91,5 +129,22 @@ func (n *supersededTracker) mark(key []byte, offset kafka.Offset) bool {
 }
 
 func (n *supersededTracker) supersedes(key []byte, offset kafka.Offset) bool {
+	n.flush()
 	return n.marked.has(offset) || n.table.get(key) > offset
+}
+
+// supersedesAll reports whether every record of a batch is marked, so that nobody needs to decompress or parse it.
+func (n *supersededTracker) supersedesAll(h *record.Header) bool {
+	n.flush()
+	return n.marked.hasAll(h)
+}
+
+func (n *supersededTracker) hasMarkedAll() bool {
+	n.flush()
+	return !n.marked.overflowed
+}
+
+func (n *supersededTracker) forgetKeys() {
+	n.flush()
+	n.table.reset()
 }

@@ -104,7 +104,7 @@ func (r *Verifier) Mark(h *record.Header, x *record.Record) {
 
 // ForgetKeys empties the key table for the next pass. Records that earlier passes found to be superseded stay
 // marked.
-func (r *Verifier) ForgetKeys() { r.superseded.table.reset() }
+func (r *Verifier) ForgetKeys() { r.superseded.forgetKeys() }
 
 func (r *Verifier) isData(h *record.Header) bool {
 	return !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
@@ -163,6 +163,10 @@ func (r *Verifier) compare(in []byte, h *record.Header, out []byte, oh *record.H
 	}
 	if out != nil && h.Attributes.Transactional() {
 		r.keptTxns[h.ProducerID] = true
+	}
+	if out == nil && r.superseded.supersedesAll(h) {
+		r.Removed += int64(h.Count)
+		return nil
 	}
 	var x, y record.Record
 	r.in.Open(in, h)
