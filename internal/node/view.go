@@ -289,7 +289,7 @@ func (n *Node) fillStorage(v *admin.View) {
 	v.Storage = admin.Storage{Path: n.dir.Path(), Failed: n.dir.Err() != nil, Full: n.dir.Full(),
 		Free: free, Total: total, Reserve: n.dir.Wanted(),
 		FlushRounds: s.Rounds.Load(), FlushedBytes: s.Bytes.Load(), FlushSeconds: float64(s.Nanoseconds.Load()) / 1e9,
-		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
+		JournalUsed: u.Used, JournalSize: u.Size, BulkSyncs: s.BulkSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),
 		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: n.corruptSegments(), Unopened: len(n.failedLogs())}
 	v.Storage.Unchecked = n.scrubAge()

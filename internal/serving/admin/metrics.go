@@ -137,7 +137,7 @@ func (e emitter) storage(s *Storage) {
 	e.counter("holdfast_flush_rounds_total", "Group commits.", float64(s.FlushRounds))
 	e.counter("holdfast_flushed_bytes_total", "Bytes made durable by group commits.", float64(s.FlushedBytes))
 	e.counter("holdfast_flush_seconds_total", "Seconds spent in group commits.", s.FlushSeconds)
-	e.counter("holdfast_direct_syncs_total", "Segments synced by group commits without the journal.", float64(s.DirectSyncs))
+	e.counter("holdfast_direct_syncs_total", "Segments synced by group commits without the journal.", float64(s.BulkSyncs))
 	e.counter("holdfast_checkpoints_total", "Log checkpoints.", float64(s.Checkpoints))
 	e.counter("holdfast_checkpoint_failures_total", "Log checkpoints that failed and were retried.", float64(s.CheckpointsFailed))
 	e.counter("holdfast_no_descriptor_total", "Times that a group commit waited for a file descriptor.", float64(s.NoDescriptor))

@@ -248,7 +248,7 @@ type Storage struct {
 	FlushSeconds      float64 // spent in rounds since start
 	JournalUsed       int64
 	JournalSize       int64
-	DirectSyncs       int64
+	BulkSyncs         int64
 	Checkpoints       int64
 	CheckpointsFailed int64 // and tried again: a full disk, no file descriptor
 	ScrubbedBytes     int64 // of closed segments, compared with their checksums

@@ -19,7 +19,7 @@ type Activity struct {
 // Activity returns the current disk activity. The method takes no lock, because a lock holder may be blocked on the
 // disk.
 func (d *Dir) Activity() Activity {
-	rounds, bulk := d.stats.Rounds.Load(), d.stats.DirectSyncs.Load()
+	rounds, bulk := d.stats.Rounds.Load(), d.stats.BulkSyncs.Load()
 	// A journal that is closed or waiting for free space is not waiting for the disk, and must not look stalled.
 	works := !(d.stuck.Load() && d.Full()) && d.ctx.Err() == nil
 	return Activity{

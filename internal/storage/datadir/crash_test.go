@@ -143,7 +143,7 @@ func workload(ground *env.Test, m mutant, together int) (logs [crashLogs]*report
 		for i := range open {
 			size := 800
 			if (step+i)%4 == 3 {
-				size = 100 << 10 // larger than directPerLog
+				size = 100 << 10 // larger than largePerLog
 			}
 			if appendTo(d, open[i], logs[i], step, size) != nil {
 				return logs, false
@@ -292,7 +292,7 @@ func TestDir_MutantsAreCaught(t *testing.T) {
 	}{
 		"report before the commit":            {mutantAckFirst, 0, 93},
 		"release without checkpoint":          {mutantReleaseUnsynced, 0, 138},
-		"extent without sync":                 {mutantSkipDirectSync, 0, 102},
+		"extent without sync":                 {mutantSkipBulkSync, 0, 102},
 		"checkpoint of many logs, not synced": {mutantSkipWholeSync, 1, 138},
 		"replay without fences":               {mutantIgnoreFence, 0, 240},
 	} {

@@ -82,7 +82,7 @@ func cutWorkload(ground *env.Test, at kafka.Offset, how cutting) (w lives) {
 func appendLife(d *Dir, l *log.Log, r *reported, life, i int) error {
 	size := 300
 	if i%3 == 2 {
-		size = 80 << 10 // larger than directPerLog
+		size = 80 << 10 // larger than largePerLog
 	}
 	b := record.NewBuilder(record.Options{BaseOffset: l.End(), LeaderEpoch: kafka.LeaderEpoch(life)})
 	b.Append(kafka.Timestamp(1000), nil, bytes.Repeat([]byte{byte(life), byte(i)}, size/2))

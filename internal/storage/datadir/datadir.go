@@ -91,7 +91,7 @@ const (
 	mutantReleaseUnsynced        // release journal space without a checkpoint
 	mutantReleaseAll             // release rounds whose logs are not noted yet
 	mutantIgnoreFence            // replay what a fence declared dead
-	mutantSkipDirectSync         // write an extent for bytes that were not synced
+	mutantSkipBulkSync           // write an extent for bytes that were not synced
 	mutantForgetPoints           // do not hand recovery points to logs
 	mutantOvertake               // small appends pass what their log has in the bulk lane
 	mutantLaneFirst              // the bulk lane passes what its logs have in the queue of flush rounds
@@ -247,7 +247,7 @@ type stopped struct{ err error }
 // Stats counts what the directory did since it was opened.
 type Stats struct {
 	Rounds, Bytes, Nanoseconds      atomic.Int64
-	DirectSyncs, Checkpoints        atomic.Int64
+	BulkSyncs, Checkpoints          atomic.Int64
 	Pieces                          atomic.Int64 // of large syncs, and of the growth of the ring
 	NoDescriptor                    atomic.Int64 // flush rounds that waited for a file descriptor
 	JournalFull, CheckpointFailures atomic.Int64

@@ -75,7 +75,8 @@
 //	cut.go        cutting a log: checkpoint, fence, cut
 //	submit.go     filling a group
 //	round_queue.go  the flush rounds that have not begun
-//	route.go      the journal or the bulk lane
+//	lane.go       the journal or the bulk lane
+//	route.go      how much the journal takes
 //	write_once.go  when small batches bypass the journal
 //	leave_bulk.go  from the bulk lane back to the journal
 //	grow.go       when the ring grows

@@ -227,10 +227,10 @@ func (d *Dir) awaitRetry(cause error) error {
 // trySyncExtents is syncExtents, once. It returns an error of mayRetry only if all errors are such.
 func (d *Dir) trySyncExtents(g *group) error {
 	segments, gap, apart := g.segments()
-	if len(segments) == 0 && !gap || d.o.Plants(mutantSkipDirectSync) {
+	if len(segments) == 0 && !gap || d.o.Plants(mutantSkipBulkSync) {
 		return nil
 	}
-	d.stats.DirectSyncs.Add(int64(len(segments)))
+	d.stats.BulkSyncs.Add(int64(len(segments)))
 	began := d.o.Env.Clock.Now()
 	defer func() { d.stats.noteFsync(d.o.Env.Clock.Since(began)) }()
 	if (gap || len(segments) > d.o.SyncAllAbove) && d.bulkWhole != nil && !apart {

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// While a log has appends in the bulk lane (direct fsync of the segment), its later appends must take the same
+// While a log has appends in the bulk lane (an fsync of the segment), its later appends must take the same
 // lane. Under load the next append always arrives before the previous one is durable, so a single stall would keep
 // a busy log in the bulk lane forever. Appends that the journal would otherwise take therefore keep a copy of their
 // bytes. Once the preceding group has entered a flush round, the copies are queued for the journal and need no
@@ -20,8 +20,7 @@ const copiesMax = 3 << 20
 func (g *group) keepCopy(s *slot, e *journal.Entry, data []byte, room int64) {
 	whole := len(s.later) == 0 || len(s.copies) > 0
 	if !whole || s.copied+e.Length > room || g.copied+e.Length > copiesMax {
-		g.copied -= s.copied
-		s.copies, s.copied = nil, 0
+		g.dropCopies(s)
 		return
 	}
 	own := *e
@@ -29,6 +28,12 @@ func (g *group) keepCopy(s *slot, e *journal.Entry, data []byte, room int64) {
 	s.copies = append(s.copies, own)
 	s.copied += e.Length
 	g.copied += e.Length
+}
+
+// dropCopies forgets the copies of a slot of g, whose appends then stay in the bulk lane.
+func (g *group) dropCopies(s *slot) {
+	g.copied -= s.copied
+	s.copies, s.copied = nil, 0
 }
 
 // leaveLaneLocked moves the logs whose appends were all copied from the only group in the bulk lane to the queue of

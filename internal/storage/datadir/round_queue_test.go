@@ -103,7 +103,7 @@ func TestRoundQueue_ALittleAppendPassesTheLoad(t *testing.T) {
 			t.Errorf("after a barrier, log %d is durable up to %d of %d", i, got, l.End())
 		}
 	}
-	if syncs := c.d.stats.DirectSyncs.Load(); syncs > 0 || c.d.mu.queue.bytes != 0 {
+	if syncs := c.d.stats.BulkSyncs.Load(); syncs > 0 || c.d.mu.queue.bytes != 0 {
 		t.Errorf("%d segments were fsynced, and %d bytes count as queued", syncs, c.d.mu.queue.bytes)
 	}
 }
@@ -121,7 +121,7 @@ func TestRoundQueue_ABusyLogLeavesTheBulkLane(t *testing.T) {
 	if err = errors.Join(err, c.d.Barrier(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if syncs := c.d.stats.DirectSyncs.Load(); syncs != 1 || c.told[0].told() != c.logs[0].End() {
+	if syncs := c.d.stats.BulkSyncs.Load(); syncs != 1 || c.told[0].told() != c.logs[0].End() {
 		t.Errorf("%d segments were fsynced, and the log is durable up to %d of %d", syncs, c.told[0].told(), c.logs[0].End())
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// These limits decide whether an append is copied into the journal or fsynced directly in its segment: a log may
+// These limits decide whether an append is copied into the journal or fsynced in its segment: a log may
 // have so many bytes queued for the journal. Above these sizes, writing the bytes twice costs more than the extra
 // fsync (docs/internals/decisions/0001-journal.md).
 const (
@@ -13,8 +13,8 @@ const (
 	// flight and waits for each. Batches of 128 KB would lose 8 % of their throughput in the journal.
 	smallBatch  = 32 << 10
 	smallPerLog = 256 << 10
-	// directPerLog applies to larger batches.
-	directPerLog = 64 << 10
+	// largePerLog applies to larger batches.
+	largePerLog = 64 << 10
 	// tinyPerLog applies when the journal is nearly full. The alternative journal entry is not much smaller, and
 	// the fsync would compete with the checkpoint.
 	tinyPerLog = 512
@@ -53,8 +53,7 @@ const (
 	plainRate    = 2 * lightRate
 )
 
-// router decides whether an append is copied into the journal or takes the bulk lane, where the segment itself is
-// fsynced. Dir.mu guards the router.
+// router measures the load and the disk, and derives how much the journal takes. Dir.mu guards the router.
 type router struct {
 	// level is the fill level of a leaky bucket of appended bytes. The bucket holds two bursts, so that a heavy
 	// load counts as light only after a pause of 0.1 s.
@@ -108,7 +107,7 @@ func (r *router) maxPerLog(queued int64, batch int) int64 {
 	case batch <= smallBatch:
 		return smallPerLog
 	}
-	return directPerLog
+	return largePerLog
 }
 
 // isSlow reports whether the disk's latency is so high that the size and number of parallel requests hardly matter.

@@ -209,7 +209,7 @@ func TestSearch_RefutesMutants(t *testing.T) {
 		"new logs use a young descriptor":     {mutantHoldLate, "new logs"},
 		"a release without a checkpoint":      {mutantReleaseUnsynced, "a wipe beside a quiet log"},
 		"a checkpoint without its syncfs":     {mutantSkipWholeSync, "a wipe beside a quiet log"},
-		"an extent without a sync":            {mutantSkipDirectSync, "two groups of the bulk lane"},
+		"an extent without a sync":            {mutantSkipBulkSync, "two groups of the bulk lane"},
 	} {
 		s := &search{mutant: each.mutant}
 		story := stories[each.story]

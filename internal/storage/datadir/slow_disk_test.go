@@ -81,7 +81,7 @@ func TestSlowDisk_ALightLoadWaitsForRoundsOnly(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		f.barrier()
-		if syncs, waits := f.d.stats.DirectSyncs.Load(), f.d.stats.JournalFull.Load(); syncs+waits > 0 {
+		if syncs, waits := f.d.stats.BulkSyncs.Load(), f.d.stats.JournalFull.Load(); syncs+waits > 0 {
 			t.Errorf("%d syncs of segments, %d waits for the ring", syncs, waits)
 		}
 		f.crash(1)
@@ -111,9 +111,9 @@ func TestSlowDisk_ABusyLogLeavesTheBulkLane(t *testing.T) {
 		f := newFixture(t)
 		defer func() { f.must(f.d.Close()) }()
 		f.must(throughTheLane(f))
-		before := f.d.stats.DirectSyncs.Load()
+		before := f.d.stats.BulkSyncs.Load()
 		f.must(throughTheLane(f))
-		if after := f.d.stats.DirectSyncs.Load(); before == 0 || after > before {
+		if after := f.d.stats.BulkSyncs.Load(); before == 0 || after > before {
 			t.Errorf("%d syncs of segments at first, and %d more later", before, after-before)
 		}
 	})

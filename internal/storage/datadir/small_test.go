@@ -34,7 +34,7 @@ func TestSubmit_SmallBatchesStayInTheJournal(t *testing.T) {
 					f.append(0, n, c.size)
 				}
 				f.barrier()
-				if syncs := f.d.stats.DirectSyncs.Load(); (syncs > 0) != c.synced {
+				if syncs := f.d.stats.BulkSyncs.Load(); (syncs > 0) != c.synced {
 					t.Errorf("%d syncs of segments", syncs)
 				}
 				f.verify(0)

@@ -207,24 +207,38 @@ func (d *Dir) queueLocked(state *logState, target Flushable, e *journal.Entry, d
 	return g
 }
 
-// addLocked adds a span to a flush round, or to the bulk lane: then it returns false.
-func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *journal.Entry, data []byte) bool {
-	gap := span.Base > state.covered
-	state.covered = max(state.covered, span.End)
+// countLocked counts a span in the measurements of the load, and returns the facts that decide its lane.
+func (d *Dir) countLocked(state *logState, span *log.Span) laneFacts {
 	now := d.o.Env.Clock.Now()
 	d.mu.router.appended(span.Length, now)
 	isWrittenOnce := d.mu.router.saturation.appended(&state.load, span.Length, span.Largest <= smallBatch, now)
-	room := d.mu.router.maxPerLog(d.mu.queue.bytes+d.mu.bulk.copied+span.Length, span.Largest) - state.queued
-	if gap || isWrittenOnce || d.o.noPayload {
-		room = 0
+	return laneFacts{
+		length:        span.Length,
+		room:          d.mu.router.maxPerLog(d.mu.queue.bytes+d.mu.bulk.copied+span.Length, span.Largest) - state.queued,
+		hasGap:        span.Base > state.covered,
+		isWrittenOnce: isWrittenOnce,
+		hasNoPayload:  d.o.noPayload,
+		isInBulkLane:  state.bulk > 0 && !d.o.Plants(mutantOvertake),
+		isFenceQueued: state.fenced >= d.mu.queue.first,
 	}
-	if (state.bulk == 0 || d.o.Plants(mutantOvertake)) && span.Length <= room && state.fenced < d.mu.queue.first {
+}
+
+// addLocked adds a span to a flush round, or to the bulk lane: then it returns false.
+func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *journal.Entry, data []byte) bool {
+	facts := d.countLocked(state, span)
+	state.covered = max(state.covered, span.End)
+	chosen := chooseLane(facts)
+	if chosen == journalLane {
 		d.queueLocked(state, target, e, data)
 		return true
 	}
 	s := d.bulkSlotLocked(state)
-	s.target, s.end, s.gap = target, span.End, s.gap || gap
-	d.mu.bulk.keepCopy(s, e, data, room)
+	s.target, s.end, s.gap = target, span.End, s.gap || facts.hasGap
+	if chosen == bulkLaneForNow {
+		d.mu.bulk.keepCopy(s, e, data, facts.room)
+	} else {
+		d.mu.bulk.dropCopies(s)
+	}
 	e.Kind = journal.Extent
 	if !s.joinLocked(span, e, data) {
 		span.Segment.Retain()
@@ -238,7 +252,7 @@ func (d *Dir) addLocked(state *logState, target Flushable, span *log.Span, e *jo
 // few. The checksum is carried on under the lock, so that large ones stay apart.
 func (s *slot) joinLocked(span *log.Span, e *journal.Entry, data []byte) bool {
 	n := len(s.later)
-	if n == 0 || e.Length > directPerLog || s.later[n-1].segment != span.Segment {
+	if n == 0 || e.Length > largePerLog || s.later[n-1].segment != span.Segment {
 		return false
 	}
 	last := &s.later[n-1].entry

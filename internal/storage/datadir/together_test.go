@@ -157,8 +157,8 @@ func TestSubmit_ManySmallLogsStayInTheJournal(t *testing.T) {
 	f := idleFixture(t, 0)
 	defer func() { _ = f.d.Close() }()
 	f.written(2000)
-	if stats := f.d.Stats(); stats.Bytes.Load() < 2<<20-100<<10 || stats.DirectSyncs.Load() > 0 {
-		t.Errorf("%d segments were synced for %d bytes", stats.DirectSyncs.Load(), stats.Bytes.Load())
+	if stats := f.d.Stats(); stats.Bytes.Load() < 2<<20-100<<10 || stats.BulkSyncs.Load() > 0 {
+		t.Errorf("%d segments were synced for %d bytes", stats.BulkSyncs.Load(), stats.Bytes.Load())
 	}
 }
 
