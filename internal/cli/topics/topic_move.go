@@ -30,9 +30,9 @@ with "cluster drain --cancel" or "cluster balance --cancel".`
 
 // topicMove holds the flags of `topic move`, which reassigns partitions.
 type topicMove struct {
-	partitions, to      []int32
-	dryRun, yes, cancel bool
-	wait                time.Duration
+	partitions, to             []int32
+	dryRun, yes, cancel, fewer bool
+	wait                       time.Duration
 }
 
 // topicAssignment holds a topic's replica assignment, its ongoing reassignments and the ids of the live brokers.
@@ -63,6 +63,7 @@ func topicMoveCommand(a *App) *cobra.Command {
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the reassignments, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0, "show the progress, and fail if it is not done after this time; the reassignments go on")
+	cmd.Flags().BoolVar(&o.fewer, "fewer", false, "let --to name fewer brokers than a partition has replicas")
 	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "cancel the running reassignments")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "to")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "wait")
@@ -135,7 +136,7 @@ func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
-// plan builds the reassignment request and the result for each partition. It refuses to lower the replication
+// plan builds the reassignment request and the result for each partition. Without --fewer, it keeps the replication
 // factor, because a broker left out of --to by mistake would cost a replica.
 func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicResult, q kadm.AlterPartitionAssignmentsReq, err error) {
 	for _, index := range o.partitions {
@@ -156,7 +157,7 @@ func (o topicMove) plan(t topicAssignment, sizes map[int32]int64) (list []topicR
 		case len(away) > 0:
 			return nil, nil, failure.Usagef("--to: %d is down, unknown or only a controller; the brokers that can take replicas are %v",
 				away[0], t.running)
-		case len(o.to) < len(target):
+		case len(o.to) < len(target) && !o.fewer:
 			return nil, nil, failure.Usagef("--to names %s, but partition %d has %d replicas; to lower the replication "+
 				"factor, use topic alter --replicas", units.Plural(len(o.to), "broker"), index, len(target))
 		case slices.Equal(target, o.to):

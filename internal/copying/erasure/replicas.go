@@ -68,10 +68,13 @@ func (s *Survey) staleReplicas() (list []Place) {
 		if len(stale) == 0 {
 			continue
 		}
+		// One replica is replaced at a time. A stale leader is the first, because a new replica copies from the leader.
+		next := max(slices.Index(stale, p.Leader), 0)
+		others := append(slices.DeleteFunc(slices.Clone(p.Replicas), isStale), slices.Delete(slices.Clone(stale), next, next+1)...)
 		list = append(list, Place{Kind: StaleReplica, Brokers: stale, Partitions: []kafka.PartitionIndex{p.Index},
 			Detail: "a replica has records that the others removed while the topic was compacted",
 			Remedy: fmt.Sprintf("Replace it: `%s` removes it, and `%s` then copies the partition again.",
-				s.move(p.Index, slices.DeleteFunc(slices.Clone(p.Replicas), isStale)), s.move(p.Index, p.Replicas))})
+				s.move(p.Index, others).With("--fewer"), s.move(p.Index, p.Replicas))})
 	}
 	return list
 }

@@ -456,7 +456,8 @@ func TestErasure_ListsAReplicaThatMissedTheCompactionUntilItIsReplaced(t *testin
 		v.StartAll()
 		v.AwaitISR(v.Admin, "orders", 0, 3)
 		places := placesOf(erase(v, "orders", cutOff), erasure.StaleReplica)
-		if len(places) != 1 || !slices.Equal(places[0].Brokers, []kafka.BrokerID{3}) || !strings.Contains(places[0].Remedy, "--to 1,2 ") {
+		if len(places) != 1 || !slices.Equal(places[0].Brokers, []kafka.BrokerID{3}) ||
+			!strings.Contains(places[0].Remedy, "--to 1,2 --wait 1h --fewer") {
 			t.Fatalf("stale replicas = %+v, want that of broker 3, with a move to the others", places)
 		}
 		admin := kadm.NewClient(v.Admin)
