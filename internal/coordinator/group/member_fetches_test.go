@@ -155,3 +155,36 @@ func TestMemberFetches_DoNotCountInARecreatedTopic(t *testing.T) {
 		t.Errorf("%d offsets count as missed, want 10", got)
 	}
 }
+
+func TestMemberFetches_InTheConsumerProtocol(t *testing.T) {
+	for name, c := range map[string]struct {
+		conn   string
+		member *string
+		want   int64
+	}{
+		"the member fetches where it sends heartbeats": {conn: "/here#a"},
+		"the member names itself":                      {conn: "/here#other", member: new("a")},
+		"only a lag monitor fetches":                   {conn: "/here#monitor", want: 10},
+	} {
+		s, _ := consumerSettings()
+		l := &oneLog{Log{Epoch: 3, HasLeader: true}}
+		s.Logs = func() Logs { return l }
+		x := &copierModel{cutRig: cutRig{newRig(t, s), l}, offset: 100}
+		x.store(x.offset)
+		x.crash()
+		epoch := x.beat("a", 0).MemberEpoch
+		x.m.NoteConnection("g", "a", "/here#a")
+		fetch := wire.OffsetFetchRequestGroup{Group: "g", MemberID: c.member, MemberEpoch: -1,
+			Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: cutPartition.TopicID, Partitions: []int32{0}}}}
+		if c.member != nil {
+			fetch.MemberEpoch = epoch
+		}
+		x.m.FetchFrom(c.conn, fetch, true)
+		q := TxnCommitRequest{CommitRequest: cutCommit(110), Producer: effect.Producer{ID: 1}}
+		q.MemberID, q.Generation = "a", epoch
+		x.m.CommitInTransaction(x.now, x.call(), q)
+		if got := x.m.TakeMissedCount(); got != c.want {
+			t.Errorf("%s: %d offsets count as missed, want %d", name, got, c.want)
+		}
+	}
+}

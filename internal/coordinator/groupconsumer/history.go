@@ -89,6 +89,14 @@ func (g *Group) Client(id string) (c clienthistory.Client, ok bool) {
 	return c, false
 }
 
+// Connections returns the place in which package group keeps a member's latest connections, or nil if there is no such member.
+func (g *Group) Connections(id string) *[2]string {
+	if m := g.members[id]; m != nil {
+		return &m.connections
+	}
+	return nil
+}
+
 // Clients yields the current members, in no order.
 func (g *Group) Clients(yield func(clienthistory.Client) bool) {
 	for _, m := range g.members {

@@ -106,6 +106,7 @@ type member struct {
 	taskOffsets []groupassignor.TaskOffset // the state on the disk of a streams member's process
 
 	joinedAt    kafka.Timestamp // wall-clock time of the join; 0 for a member that was loaded or converted
+	connections [2]string       // see Group.Connections
 	isExpelled  bool            // true if EndSessions has ended the session
 	sessionEnds kafka.Timestamp
 	// revokeBy is the deadline by which the member must revoke partitions or, for a classic member, rejoin. It is 0

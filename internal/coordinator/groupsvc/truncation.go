@@ -231,7 +231,7 @@ func (c *Coordinator) logUncheckedPositions(answers []group.TruncationResult) {
 	}
 }
 
-// NoteConnection records that a member of a classic group has sent a request on the connection `conn`.
+// NoteConnection records that a member of a group has sent a request on the connection `conn`.
 func (c *Coordinator) NoteConnection(name, member, conn string) {
 	c.shardOf(name).Inspect(func(m *groups) { m.NoteConnection(name, member, conn) })
 }

@@ -44,6 +44,9 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		if q.MemberEpoch > 0 { // The coordinator records a refused join itself.
 			a.noteRequest(&g.request, clienthistory.Heartbeat, q.Group, q.MemberID, kafka.ErrorCode(out.ErrorCode))
 		}
+		if out.MemberID != nil {
+			a.o.Coord.NoteConnection(q.Group, *out.MemberID, connectionOf(&g.request))
+		}
 		if out.ErrorMessage != nil {
 			a.complainOfHeartbeat(&g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}
