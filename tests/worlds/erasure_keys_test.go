@@ -167,6 +167,13 @@ func (c *customers) erase(ctx context.Context, l *leaver, dice *rand.Rand) error
 		if slices.ContainsFunc(r.Hits, func(h *eraser.Hit) bool { return !h.IsDeleted }) { // A deposed leader has hidden it before.
 			l.call.CutOff = 0
 		}
+		if r.Verdict == eraser.NotFound { // An interrupted run has deleted the key. The operator knows it, and takes a cut-off now.
+			now, err := ops.CallErasure(ctx, conn, erasure.Call{Topic: q.Topic, Step: erasure.Begin, ByKey: true})
+			if err != nil {
+				return err
+			}
+			l.call.CutOff = now.CutOff
+		}
 		for _, p := range r.Places {
 			c.w.tried("erasure by key lists " + string(p.Kind))
 			if (p.Kind == erasure.SetAside || p.Kind == erasure.RestorePoints) && dice.IntN(3) == 0 {

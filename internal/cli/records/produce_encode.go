@@ -47,7 +47,7 @@ type recordEncoder struct {
 // first record is sent, and returns nil without --encode.
 func (p *producing) loadSchemas(ctx context.Context, topic string) (*recordEncoder, error) {
 	o := p.o.input.Encode
-	if !o.On || topic == "" {
+	if topic == "" || !o.On && !p.o.input.Tombstone {
 		return nil, nil
 	}
 	registry, err := p.app.RegistryClient()
@@ -58,6 +58,10 @@ func (p *producing) loadSchemas(ctx context.Context, topic string) (*recordEncod
 		registry = schemainfo.ForDecoding(p.cl)
 	}
 	context.AfterFunc(ctx, registry.Close)
+	if !o.On {
+		p.warnOfKeySchema(ctx, registry, topic)
+		return nil, nil
+	}
 	load := func(name string, id uint32, message string) (*encode.Part, error) {
 		part, err := encode.NewPart(ctx, encode.PartOptions{Registry: registry, Clock: p.clock, Topic: topic, Name: name,
 			ID: id, Message: message, Notify: sayOnce(p.app.Talk)})
@@ -90,18 +94,23 @@ func (p *producing) loadSchemas(ctx context.Context, topic string) (*recordEncod
 		}
 	}
 	if p.o.input.Tombstone {
-		p.warnOfKeyVersions(ctx, registry, topic)
+		p.warnOfKeySchema(ctx, registry, topic)
 	}
 	return e, nil
 }
 
-// warnOfKeyVersions warns if a topic may have the same key in several encodings. Deleted versions of the subject count too,
-// because their keys may still be stored.
-func (p *producing) warnOfKeyVersions(ctx context.Context, registry *schemalookup.Client, topic string) {
+// warnOfKeySchema warns if a topic may have a key in another encoding than its tombstone. Deleted versions of the subject count
+// too, because their keys may still be stored.
+func (p *producing) warnOfKeySchema(ctx context.Context, registry *schemalookup.Client, topic string) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	latest, err := encode.Latest(ctx, registry, topic, "key")
-	if err == nil && latest.Number > 1 {
+	switch {
+	case err != nil:
+	case !p.o.input.Encode.On:
+		p.app.Talk("warning: subject %s exists, and a tombstone with a plain key deletes no key that was written with a schema; "+
+			"add --encode, or see `holdfast topic erase --help`", latest.Subject)
+	case latest.Number > 1:
 		p.app.Talk("warning: subject %s has several versions, and a tombstone deletes no key that was written with another one; "+
 			"`holdfast topic erase --help` shows how to delete a key of any version", latest.Subject)
 	}

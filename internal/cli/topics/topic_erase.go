@@ -2,6 +2,8 @@ package topics
 
 import (
 	"context"
+	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -33,6 +35,9 @@ It then writes a tombstone to each partition that has the key, and prints the co
 continue. A run with --cut-off writes no tombstone, so a value that was written again stays. In a
 topic that is not compacted, it only names the trims that would delete the key.
 
+The first run changes nothing if it finds a key nowhere, or if the keys belong to several Avro
+records or Protobuf messages. Choose among these with --key-type.
+
 Without --key, first delete the records: with tombstones, "topic trim" or "topic purge". No key or
 value is searched then.
 
@@ -43,13 +48,13 @@ or the command that ends it. You need permission to delete the records, and with
 and write them, and to read the topic's settings.
 
 The exit status is 0 if nothing is left, 10 if something is left, and 11 if something could not be
-checked or a similar key exists. It is 1 if a run without --cut-off finds a key nowhere.`
+checked or a similar key exists. It is 1 if the keys are refused.`
 
 type topicErase struct {
 	*App
-	cutOff, keyFile     string
-	keys                []string
-	check, decodes, yes bool
+	cutOff, keyFile      string
+	keys, hexKeys, types []string
+	check, decodes, yes  bool
 }
 
 func (a *App) topicEraseCommand() *cobra.Command {
@@ -61,6 +66,8 @@ func (a *App) topicEraseCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) })}
 	f := cmd.Flags()
 	f.StringArrayVar(&o.keys, "key", nil, "erase the records with exactly this key; may be repeated")
+	f.StringArrayVar(&o.hexKeys, "key-hex", nil, "like --key, for a binary key such as a long, in hex")
+	f.StringArrayVar(&o.types, "key-type", nil, "with --decode, only keys of this Avro record or Protobuf message; may be repeated")
 	f.StringVar(&o.keyFile, "keys-file", "", "a text file with one key on each line, or - for stdin")
 	f.BoolVar(&o.decodes, "decode", false, "compare keys that have a schema id as JSON, as consume --decode prints them")
 	f.StringVar(&o.cutOff, "cut-off", "", "cover what was deleted before this time, which the first run prints (default: now)")
@@ -73,7 +80,10 @@ func (a *App) topicEraseCommand() *cobra.Command {
 }
 
 func (o *topicErase) run(cmd *cobra.Command, topic string) (err error) {
-	q := eraser.Request{Call: erasure.Call{Topic: topic, Step: erasure.Finish}}
+	q := eraser.Request{Call: erasure.Call{Topic: topic, Step: erasure.Finish}, Types: o.types}
+	if len(o.types) > 0 && !o.decodes {
+		return failure.Usagef("--key-type needs --decode")
+	}
 	if cmd.Flags().Changed("cut-off") {
 		at, err := position.ParseTime(o.cutOff, o.Streams.Clock.Now())
 		if err != nil {
@@ -84,7 +94,7 @@ func (o *topicErase) run(cmd *cobra.Command, topic string) (err error) {
 	if o.check {
 		q.Step = erasure.Check
 	}
-	if slices.ContainsFunc([]string{"key", "keys-file", "decode"}, cmd.Flags().Changed) {
+	if slices.ContainsFunc([]string{"key", "key-hex", "keys-file", "decode"}, cmd.Flags().Changed) {
 		q.Keys, err = o.allKeys()
 		if err != nil {
 			return err
@@ -114,9 +124,9 @@ func (o *topicErase) erase(ctx context.Context, adm *kadm.Client, q eraser.Reque
 	switch {
 	case err != nil && !command.IsBrokenPipe(err):
 		return err
-	case len(r.Missing) > 0:
+	case r.Verdict == eraser.NotFound || r.Verdict == eraser.SeveralTypes:
 		return command.Exit(command.ExitFailed)
-	case len(r.Unknown) > 0:
+	case r.Verdict == eraser.Unknown:
 		return command.Exit(command.ExitUnknown)
 	case !r.IsErased():
 		return command.Exit(command.ExitBad)
@@ -124,12 +134,19 @@ func (o *topicErase) erase(ctx context.Context, adm *kadm.Client, q eraser.Reque
 	return nil
 }
 
-// allKeys returns the keys of --key and of the file, each once.
+// allKeys returns the keys of --key, --key-hex and the file, each once.
 func (o *topicErase) allKeys() ([]string, error) {
 	if slices.Contains(o.keys, "") {
 		return nil, failure.Usagef("--key is empty")
 	}
 	keys := slices.Clone(o.keys)
+	for _, digits := range o.hexKeys {
+		key, err := hex.DecodeString(strings.TrimPrefix(digits, "0x"))
+		if err != nil || len(key) == 0 {
+			return nil, failure.Usagef("--key-hex %s: expected two hex digits for each byte, such as 000004d2", shell.Word(digits))
+		}
+		keys = append(keys, string(key))
+	}
 	if o.keyFile != "" {
 		text, err := o.Streams.ReadText(o.keyFile, 16<<20)
 		if err != nil {
@@ -146,7 +163,18 @@ func (o *topicErase) allKeys() ([]string, error) {
 
 // confirm shows the records that get tombstones, and asks.
 func (o *topicErase) confirm(topic string, found eraser.Found) error {
-	if err := o.Preview(o.yes, func(p *connect.Page, _ bool) { writeHits(p, found.Hits) }); err != nil {
+	err := o.Preview(o.yes, func(p *connect.Page, _ bool) {
+		writeHits(p, found)
+		if o.yes { // The result names the similar keys, and the doubts.
+			return
+		}
+		writeSimilar(p, found.Similar)
+		if len(found.Similar) > 0 {
+			p.Line("To erase the similar keys too, answer no, and run `%s`.", withSimilar(o.again(topic), found.Similar))
+		}
+		writeUnknown(p, found.Doubts)
+	})
+	if err != nil {
 		return err
 	}
 	defer o.NoAnswerTimer.Stop() // The prompt starts it again.
@@ -197,16 +225,54 @@ func (a *App) addLastKeys(ctx context.Context, adm *kadm.Client, r *erasure.Repo
 	}
 }
 
-func writeHits(p *connect.Page, hits []*eraser.Hit) {
+func writeHits(p *connect.Page, found eraser.Found) {
+	header, hasTypes := []any{"KEY", "PARTITION", "VALUES", "LAST OFFSET"}, len(found.Types()) > 0
+	if hasTypes {
+		header = append(header, "TYPE", "SCHEMA ID")
+	}
 	var rows [][]any
-	for _, h := range hits {
+	for _, h := range found.Hits {
 		last := fmt.Sprint(h.Last)
-		if h.IsDeleted {
+		switch {
+		case h.IsAborted:
+			last += " (aborted)"
+		case h.IsDeleted:
 			last += " (tombstone)"
 		}
-		rows = append(rows, []any{shell.Word(h.Key), h.Partition, h.Values, last})
+		rows = append(rows, []any{shell.Word(h.Key), h.Partition, h.Values, last, display.Clean(h.Type), h.SchemaID}[:len(header)])
 	}
-	p.Grid([]any{"KEY", "PARTITION", "VALUES", "LAST OFFSET"}, rows)
+	p.Grid(header, rows)
+}
+
+func writeSimilar(p *connect.Page, similar []eraser.Similar) {
+	for _, k := range similar {
+		p.Line("The key %s%s at offset %d of partition %d is similar to %s, and is not erased.", shell.Word(k.Key), ofTypes(k.Type),
+			k.Offset, k.Partition, shell.Word(k.To))
+	}
+}
+
+// ofTypes returns a text such as " of type Customer", or "" for no type.
+func ofTypes(types ...string) string {
+	if names := strings.Join(types, " or "); names != "" {
+		return " of type " + display.Clean(names)
+	}
+	return ""
+}
+
+// withSimilar adds the similar keys to a command.
+func withSimilar(c shell.Command, similar []eraser.Similar) shell.Command {
+	isAdded := map[string]bool{}
+	for _, k := range similar {
+		switch {
+		case isAdded[k.Stored]:
+		case k.Key == k.Stored:
+			c = c.With("--key", k.Key)
+		default:
+			c = c.With("--key-hex", k.Key)
+		}
+		isAdded[k.Stored] = true
+	}
+	return c
 }
 
 func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Result) {
@@ -218,19 +284,24 @@ func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Res
 		writeErasure(p, r.Report)
 		return
 	}
-	if r.IsErased() {
-		p.Line("Nothing is left of %s in %s: no record has such a key, and no copy remains of those that were deleted before %s.",
-			units.Plural(len(q.Keys), "key"), q.Topic, erasure.FormatCutOff(r.CutOff))
+	switch r.Verdict {
+	case eraser.NothingLeft:
+		names := make([]string, len(r.Keys))
+		for i, key := range r.Keys {
+			names[i] = shell.Word(key)
+		}
+		p.Line("Nothing is left of %s%s in %s: %s.", units.Plural(len(names), "key"), ofTypes(q.Types...), q.Topic, display.SomeNames(names))
+		p.Line("At %s, no record had such a key, and no copy remained of those that were deleted before %s.",
+			erasure.FormatCutOff(r.CheckedAt), erasure.FormatCutOff(r.CutOff))
 		writeNotSeen(p, r.Report)
 		return
-	}
-	for _, key := range r.Missing {
-		p.Line("Not found: %s. Compare it with the keys that `%s` prints.", shell.Word(key),
-			shell.Holdfast("consume", q.Topic).With("-o", ":end", "--decode", "-f", `%k\n`))
+	case eraser.NotFound, eraser.SeveralTypes:
+		o.writeRefusal(p, q, r)
+		return
 	}
 	if len(r.Hits) > 0 {
 		p.Line("%s still has:", q.Topic)
-		writeHits(p, r.Hits)
+		writeHits(p, r.Found)
 		o.writeAdvice(p, q, r)
 		p.Line("")
 	}
@@ -238,9 +309,65 @@ func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Res
 		p.Line("%s can still hold deleted records:", units.Plural(len(r.Places), "place"))
 	}
 	writePlaces(p, r.Report)
-	next := o.again(q.Topic)
+	o.writeSimilarAdvice(p, r)
+	o.writeNext(p, r)
+}
+
+// writeRefusal says why the keys are refused, and what to do instead.
+func (o *topicErase) writeRefusal(p *connect.Page, q eraser.Request, r eraser.Result) {
+	if r.Verdict == eraser.SeveralTypes {
+		writeHits(p, r.Found)
+		p.Line("These keys have several types, and may belong to different things. Choose one, or repeat --key-type:")
+		for _, name := range r.Found.Types() {
+			p.Line("  `%s`", o.again(q.Topic).With("--key-type", name))
+		}
+	}
+	for _, key := range r.Missing {
+		if o.decodes && !json.Valid([]byte(key)) {
+			p.Line("Not found: %s. It is not JSON, and no key has these bytes.", shell.Word(key))
+		} else {
+			p.Line("Not found: %s%s.", shell.Word(key), ofTypes(q.Types...))
+		}
+	}
+	writeUnknown(p, r.Unknown)
+	o.writeSimilarAdvice(p, r)
+	p.Line("No tombstone was written.")
+	switch {
+	case r.NeedsDecoder:
+		o.writeNext(p, r)
+	case len(r.Missing) > 0:
+		p.Line("Correct each key that was not found, or leave it out. `%s` prints the keys.",
+			shell.Holdfast("consume", q.Topic).With("-o", ":end", "--decode", "-f", `%k\n`))
+		p.Line("If a key has been deleted already, `%s` removes its copies.", shell.Holdfast("topic erase", q.Topic))
+	}
+}
+
+func (o *topicErase) writeSimilarAdvice(p *connect.Page, r eraser.Result) {
+	if len(r.Similar) == 0 {
+		return
+	}
+	writeSimilar(p, r.Similar)
+	erase := o.withDecoding(withSimilar(shell.Holdfast("topic erase", r.Topic), r.Similar))
+	p.Line("If the similar keys must go, erase them with `%s`.", erase)
+	types := r.Found.Types()
+	isOfOtherType := func(k eraser.Similar) bool { return k.Type != "" && !slices.Contains(types, k.Type) }
+	if len(o.types) == 0 && slices.ContainsFunc(r.Similar, isOfOtherType) {
+		p.Line("If they have another type than your keys, add --key-type with the type of yours.")
+	}
+}
+
+// writeNext prints the command with which to continue.
+func (o *topicErase) writeNext(p *connect.Page, r eraser.Result) {
+	next := o.again(r.Topic)
+	if r.NeedsDecoder {
+		next = next.With("--decode")
+	}
 	if r.CutOff != 0 {
 		next = next.With("--cut-off", erasure.FormatCutOff(r.CutOff))
+	}
+	if o.check {
+		p.Line("Ask again with `%s`, or leave out --check to continue the erasure.", next.With("--check"))
+		return
 	}
 	p.Line("Continue with `%s`.", next)
 }
@@ -274,8 +401,18 @@ func (o *topicErase) again(topic string) shell.Command {
 	for _, key := range o.keys {
 		c = c.With("--key", key)
 	}
+	for _, digits := range o.hexKeys {
+		c = c.With("--key-hex", digits)
+	}
 	if o.keyFile != "" {
 		c = c.With("--keys-file", o.keyFile)
+	}
+	return o.withDecoding(c)
+}
+
+func (o *topicErase) withDecoding(c shell.Command) shell.Command {
+	for _, name := range o.types {
+		c = c.With("--key-type", name)
 	}
 	if o.decodes {
 		c = c.With("--decode")
@@ -313,14 +450,27 @@ func writeNotSeen(p *connect.Page, r erasure.Report) {
 
 // writePlaces writes the places, and what could not be checked.
 func writePlaces(p *connect.Page, r erasure.Report) {
-	for _, place := range r.Places {
+	for i, first := range r.Places {
+		hasHeading := func(place erasure.Place) bool { return place.Kind == first.Kind && place.Detail == first.Detail }
+		if slices.ContainsFunc(r.Places[:i], hasHeading) {
+			continue
+		}
 		p.Line("")
-		writePlace(p, place)
+		p.Line("%s: %s", display.Clean(string(first.Kind)), display.Clean(first.Detail))
+		for _, place := range r.Places[i:] {
+			if hasHeading(place) {
+				writePlace(p, place)
+			}
+		}
 	}
 	if len(r.Places) > 0 {
 		p.Line("")
 	}
-	for _, text := range r.Unknown {
+	writeUnknown(p, r.Unknown)
+}
+
+func writeUnknown(p *connect.Page, unknown []string) {
+	for _, text := range unknown {
 		p.Line("Not checked: %s", text)
 	}
 }
@@ -333,7 +483,6 @@ func writePlace(p *connect.Page, place erasure.Place) {
 	if len(place.Brokers) > 0 {
 		where = append(where, numbered("broker", place.Brokers))
 	}
-	p.Line("%s: %s", display.Clean(string(place.Kind)), display.Clean(place.Detail))
 	line := func(label, text string) {
 		if text != "" {
 			p.Line("  %-9s %s", label, display.Clean(text))

@@ -2,11 +2,15 @@
 //
 // A first run searches the topic, and writes a tombstone for each stored key that has a value. The cut-off is taken after that,
 // so it covers these tombstones. A run with a cut-off never writes one: each value that no tombstone follows is newer.
+//
+// A run with a cut-off cannot tell an erased key from a mistyped one. So a first run that misses a key changes nothing, and
+// returns no cut-off.
 package eraser
 
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +35,7 @@ type Request struct {
 	erasure.Call
 	Keys    []string
 	Decoder *decode.Reader // Decoder is nil if keys are compared only by their bytes.
+	Types   []string       // Types, unless empty, are the Avro records and Protobuf messages to which the keys belong.
 	// Confirm is called before tombstones are written. Its error ends the run.
 	Confirm func(Found) error
 	// Compact compacts the topic. If it fails, the report lists the replicas.
@@ -38,36 +43,84 @@ type Request struct {
 }
 
 // Result is what is left after a run. The report's Unknown includes the doubts of the search, and its cut-off is 0 if some
-// value may still need a tombstone or a trim. The next run is then a first run again.
+// value may still need a tombstone. The next run is then a first run again.
 type Result struct {
 	erasure.Report
 	Found
-	Tombstones int      `json:"tombstones_written,omitzero"`
-	Missing    []string `json:"keys_not_found,omitzero"` // Missing has the keys that a first run has found nowhere.
+	Keys       []string        `json:"keys,omitzero"` // Keys has the Label of each key to erase.
+	Types      []string        `json:"key_types,omitzero"`
+	Verdict    Verdict         `json:"verdict"`
+	CheckedAt  kafka.Timestamp `json:"checked_at_ms"`
+	Tombstones int             `json:"tombstones_written,omitzero"`
+	Missing    []string        `json:"keys_not_found,omitzero"` // Missing has the Label of each key that a first run has found nowhere.
 }
 
+// Verdict sums up a Result.
+type Verdict string
+
+// The verdicts. After NotFound and SeveralTypes, a first run has changed nothing.
+const (
+	NothingLeft  Verdict = "nothing-left"
+	NoCopyLeft   Verdict = "no-copy-left" // NoCopyLeft is the best verdict of a run without keys.
+	Left         Verdict = "left"
+	Unknown      Verdict = "unknown"
+	NotFound     Verdict = "not-found"
+	SeveralTypes Verdict = "several-types"
+)
+
 // IsErased reports whether everything was checked, and nothing is left of the keys.
-func (r Result) IsErased() bool { return len(r.Places)+len(r.Unknown)+len(r.Hits)+len(r.Missing) == 0 }
+func (r Result) IsErased() bool { return r.Verdict == NothingLeft || r.Verdict == NoCopyLeft }
+
+func (r Result) verdict() Verdict {
+	switch {
+	case len(r.Missing) > 0:
+		return NotFound
+	case len(r.Unknown)+len(r.Similar) > 0:
+		return Unknown
+	case len(r.Places)+len(r.Hits) > 0:
+		return Left
+	case len(r.Keys) == 0:
+		return NoCopyLeft
+	}
+	return NothingLeft
+}
 
 // Run does as much of an erasure as is possible now. Without keys, it removes only the copies of deleted records.
 func Run(ctx context.Context, conn *ops.Conn, q Request) (r Result, err error) {
 	if len(q.Keys) == 0 {
 		r.Report, err = q.eraseCopies(ctx, conn)
-		return r, err
+	} else {
+		r, err = q.eraseKeys(ctx, conn)
 	}
+	for _, key := range q.Keys {
+		r.Keys = append(r.Keys, Label(key))
+	}
+	r.Types, r.CheckedAt = q.Types, kafka.Timestamp(conn.Clock.Now().UnixMilli())
+	if err == nil {
+		r.Verdict = cmp.Or(r.Verdict, r.verdict())
+	}
+	return r, err
+}
+
+func (q Request) eraseKeys(ctx context.Context, conn *ops.Conn) (r Result, _ error) {
 	topic, isCompacted, err := q.admit(ctx, conn)
 	if err != nil {
 		return r, err
 	}
-	m, writes, hasCutOff := newMatcher(q.Keys, q.Decoder), isCompacted && q.Step == erasure.Finish, true
-	q.ByKey = isCompacted || q.CutOff != 0
+	m, writes, hasCutOff := newMatcher(q.Keys, q.Decoder, q.Types...), isCompacted && q.Step == erasure.Finish, true
+	q.ByKey = true
 	var failures []string
 	if q.CutOff == 0 {
 		r.Found = find(ctx, topic, m)
-		if ctx.Err() != nil {
+		r.Missing = missing(q.Keys, r.Hits, m)
+		if len(q.Types) == 0 && len(r.Found.Types()) > 1 {
+			r.Verdict = SeveralTypes
+		}
+		if ctx.Err() != nil || len(r.Missing) > 0 || r.Verdict == SeveralTypes {
+			r.Report = erasure.Report{Topic: q.Topic, Exists: true, IsCompacted: isCompacted, Places: []erasure.Place{},
+				Unknown: append([]string{}, r.Doubts...), NotSeen: []string{}}
 			return r, ctx.Err()
 		}
-		r.Missing = missing(q.Keys, r.Hits, m)
 		values := slices.DeleteFunc(slices.Clone(r.Hits), func(h *Hit) bool { return h.Values == 0 })
 		if writes && len(values) > 0 {
 			if err := q.Confirm(r.Found); err != nil {
@@ -75,7 +128,7 @@ func Run(ctx context.Context, conn *ops.Conn, q Request) (r Result, err error) {
 			}
 			failures = r.delete(ctx, conn, topic, values)
 		}
-		hasCutOff = len(r.Doubts) == 0 && r.Tombstones == len(values)
+		hasCutOff = len(r.Doubts) == 0 && (!isCompacted || r.Tombstones == len(values))
 	}
 	r.Report, err = q.eraseCopies(ctx, conn)
 	if err != nil {
@@ -89,16 +142,28 @@ func Run(ctx context.Context, conn *ops.Conn, q Request) (r Result, err error) {
 		}
 		r.Found = find(ctx, topic, m)
 	}
+	if q.CutOff != 0 && q.Decoder != nil {
+		r.Missing = missing(slices.DeleteFunc(slices.Clone(q.Keys), func(key string) bool { return !isBrokenJSON(key) }), r.Hits, m)
+	}
+	if q.CutOff != 0 && !isCompacted && len(r.Hits) > 0 { // The records to trim may be newer, so only a new cut-off covers them.
+		q.CutOff = 0
+		r.Report, err = q.eraseCopies(ctx, conn)
+		if err != nil {
+			return r, err
+		}
+	}
 	r.IsCompacted, r.Unknown = isCompacted, append(r.Unknown, slices.Concat(failures, r.Doubts)...)
 	again := erasure.Call{Topic: q.Topic, CutOff: r.CutOff}.Again()
 	for i := range r.Places { // The brokers name the command without the keys.
 		r.Places[i].Remedy = strings.ReplaceAll(r.Places[i].Remedy, again, "Repeat this command.")
 	}
-	if !hasCutOff && !r.IsErased() || !isCompacted && len(r.Hits) > 0 {
+	if !hasCutOff && len(r.Places)+len(r.Unknown)+len(r.Hits)+len(r.Similar) > 0 {
 		r.CutOff = 0
 	}
 	return r, ctx.Err()
 }
+
+func isBrokenJSON(key string) bool { return strings.HasPrefix(key, "{") && !json.Valid([]byte(key)) }
 
 // eraseCopies removes the copies of deleted records, and reports those that are left. With the step Check it only reports.
 func (q Request) eraseCopies(ctx context.Context, conn *ops.Conn) (erasure.Report, error) {
@@ -135,21 +200,29 @@ func (q Request) admit(ctx context.Context, conn *ops.Conn) (_ *scan.Topic, isCo
 		return nil, false, fmt.Errorf("read the cleanup.policy of %s: %w", q.Topic, err)
 	}
 	topic, err := scan.OpenTopic(ctx, conn.Client, q.Topic)
-	if err == nil && !topic.MayRead() {
+	isCompacted = settings[q.Topic].IsCompacted()
+	switch {
+	case err != nil:
+	case !topic.MayRead():
 		err = fmt.Errorf("search %s: %w", q.Topic, kerr.TopicAuthorizationFailed)
+	case isCompacted && q.Step == erasure.Finish && q.CutOff == 0 && !slices.Contains(topic.AuthorizedOperations, kadm.OpWrite):
+		err = fmt.Errorf("write tombstones to %s: %w", q.Topic, kerr.TopicAuthorizationFailed)
 	}
-	return topic, settings[q.Topic].IsCompacted(), err
+	return topic, isCompacted, err
 }
 
-// missing returns the keys without a hit. A key counts as found if another spelling of its JSON is.
-func missing(keys []string, hits []*Hit, m *matcher) []string {
+// missing returns the labels of the keys without a hit. A key counts as found if another spelling of its JSON is.
+func missing(keys []string, hits []*Hit, m *matcher) (labels []string) {
 	isFound := map[string]bool{}
 	for _, h := range hits {
 		isFound[h.Key] = true
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
-		return isFound[key] || m.decoder != nil && isFound[m.byForm[formOf(key).exact()]]
-	})
+	for _, key := range keys {
+		if !isFound[Label(key)] && (m.decoder == nil || !isFound[m.byForm[formOf(key).exact()]]) {
+			labels = append(labels, Label(key))
+		}
+	}
+	return labels
 }
 
 // delete writes a tombstone for each of the hits. A partition that fails stops no other.

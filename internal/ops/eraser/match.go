@@ -1,7 +1,9 @@
 package eraser
 
 import (
+	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +16,7 @@ import (
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/jsonin"
 	"holdfast/internal/ops/decode/schemalookup"
+	"holdfast/internal/ops/scan"
 )
 
 // match says what a stored key has to do with the keys to erase. It is empty for an unrelated key.
@@ -21,18 +24,35 @@ type match struct {
 	key     string // key is the one to erase, as the user gave it.
 	isExact bool   // isExact is false for a key that is only similar, which is never erased.
 	stored  string // stored is the stored key, decoded if it has a schema id.
+	// typeName is the Avro record or Protobuf message of a decoded key, or else its format.
+	typeName string
+	schema   schemalookup.ID
+	// renames is the shape of the key to erase, if the stored key is similar only by having its values under other field names.
+	renames string
 }
+
+// schemaShape is a schema, and the fields of a key to erase.
+type schemaShape struct {
+	schema schemalookup.ID
+	shape  string
+}
+
+var errNeedsDecoder = errors.New("it has a schema id, so add --decode")
 
 // matcher compares stored keys with the keys to erase, in a time that does not depend on their number.
 type matcher struct {
 	decoder *decode.Reader // decoder is nil if keys are compared only by their bytes.
+	types   []string       // types, unless empty, are the only ones whose decoded keys are compared.
 	byBytes map[string]bool
 	byForm  map[string]string // byForm has the keys by form.exact.
 	// byShape groups the keys that have the same fields. bySharedFields indexes a group by the values of those fields that a
 	// stored key has too, and is filled on demand.
 	byShape        map[string][]form
 	bySharedFields map[[2]string]map[string]string
-	hasBinary      bool
+	byValues       map[string]form // byValues has the keys by form.unnamed.
+	// hasFields notes the schemas that were seen with the fields of a key to erase, and so have not renamed them.
+	hasFields map[schemaShape]bool
+	hasBinary bool
 }
 
 // form is a key as a list of its scalar values. A key that is not JSON is one string.
@@ -73,12 +93,19 @@ func (f form) loose(paths []string) (text string) {
 	return text
 }
 
-func newMatcher(keys []string, decoder *decode.Reader) *matcher {
+// shape is equal for two keys that have the same fields.
+func (f form) shape() string { return strings.Join(slices.Sorted(maps.Keys(f.fields)), "\n") }
+
+// unnamed is equal for two keys that have the same values, under any field names.
+func (f form) unnamed() string { return strings.Join(slices.Sorted(maps.Values(f.fields)), "\n") }
+
+func newMatcher(keys []string, decoder *decode.Reader, types ...string) *matcher {
 	m := &matcher{decoder: decoder, byBytes: map[string]bool{}, byForm: map[string]string{}, byShape: map[string][]form{},
-		bySharedFields: map[[2]string]map[string]string{}}
+		bySharedFields: map[[2]string]map[string]string{}, byValues: map[string]form{}, hasFields: map[schemaShape]bool{}, types: types}
 	for _, key := range keys {
 		f := formOf(key)
-		shape := strings.Join(slices.Sorted(maps.Keys(f.fields)), "\n")
+		shape := f.shape()
+		m.byValues[f.unnamed()] = f
 		m.byBytes[key], m.byForm[f.exact()], m.byShape[shape] = true, key, append(m.byShape[shape], f)
 		m.hasBinary = m.hasBinary || !isText(key)
 	}
@@ -89,31 +116,77 @@ func isText(key string) bool {
 	return utf8.ValidString(key) && !strings.ContainsFunc(key, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
 }
 
+// Label returns a key for a report: text as it is, and other bytes in hex after "0x".
+func Label(key string) string {
+	if isText(key) {
+		return key
+	}
+	return "0x" + hex.EncodeToString([]byte(key))
+}
+
 // match compares a record's key. An error means that the key may be one of those to erase.
 func (m *matcher) match(ctx context.Context, r decode.Record) (match, error) {
 	if m.byBytes[string(r.Key)] {
-		return match{string(r.Key), true, string(r.Key)}, nil
+		return match{key: string(r.Key), isExact: true, stored: string(r.Key)}, nil
 	}
-	if m.decoder == nil {
-		id, err := decode.IDOf(r.Key, r.KeyID)
+	var got decode.Result
+	if m.decoder != nil {
+		got = m.decoder.Key(ctx, r)
+	}
+	if got.Outcome == decode.Decoded {
+		return m.matchDecoded(got), nil
+	}
+	if number := scan.DecimalOf(r.Key); m.byBytes[number] {
+		return match{key: number, stored: string(r.Key)}, nil
+	}
+	switch id, err := decode.IDOf(r.Key, r.KeyID); {
+	case m.decoder == nil:
 		if !m.hasBinary && (err != nil || id != schemalookup.ID{}) {
-			return match{}, errors.New("it has a schema id, so add --decode")
+			return match{}, errNeedsDecoder
 		}
-		return m.similar(formOf(string(r.Key))), nil
-	}
-	switch got := m.decoder.Key(ctx, r); {
-	case got.Outcome == decode.Decoded:
-		f := formOf(string(got.JSON))
-		if key, isWanted := m.byForm[f.exact()]; isWanted {
-			return match{key, true, f.text}, nil
-		}
-		return m.similar(f), nil
 	case got.Outcome != decode.NoID:
 		return match{}, fmt.Errorf("it does not decode: %s", got.Reason())
 	case !isText(string(r.Key)):
 		return match{}, errors.New("it has no schema id, and is not text")
 	}
 	return m.similar(formOf(string(r.Key))), nil
+}
+
+func (m *matcher) matchDecoded(got decode.Result) match {
+	typeName := cmp.Or(got.Message, string(got.Format))
+	if len(m.types) > 0 && !slices.Contains(m.types, typeName) {
+		return match{}
+	}
+	f := formOf(string(got.JSON))
+	if shape := f.shape(); m.byShape[shape] != nil {
+		m.hasFields[schemaShape{got.ID, shape}] = true
+	}
+	found := match{stored: f.text}
+	found.key, found.isExact = m.byForm[f.exact()]
+	if !found.isExact {
+		found = m.similar(f)
+	}
+	if found.key == "" && got.Message != "" { // Without a type, nothing could tell {"order":7} from a renamed {"customer":7}.
+		found = m.renamed(f)
+	}
+	found.typeName, found.schema = typeName, got.ID
+	return found
+}
+
+// renamed finds a key to erase with other fields, whose values are those of the stored key, or one of them.
+func (m *matcher) renamed(stored form) match {
+	for _, values := range append([]string{stored.unnamed()}, slices.Sorted(maps.Values(stored.fields))...) {
+		key, has := m.byValues[values]
+		if !has {
+			continue
+		}
+		for path := range key.fields {
+			if _, isShared := stored.fields[path]; !isShared {
+				return match{key: key.text, stored: stored.text, renames: key.shape()}
+			}
+		}
+	}
+	return match{}
 }
 
 // similar finds a key to erase that agrees with the stored one in all the fields that both have, apart from spaces and types.

@@ -77,3 +77,12 @@ func FuzzMatch_ErasesOnlyEqualBytes(f *testing.F) {
 		}
 	})
 }
+
+func TestHit_AnAbortedTombstoneDeletesNothing(t *testing.T) {
+	var h Hit
+	h.add(0, false, false)
+	h.add(1, true, true)
+	if h.IsDeleted || !h.IsAborted || h.Values != 1 {
+		t.Errorf("the hit is %+v, want one value that is not deleted, and an aborted last record", h)
+	}
+}

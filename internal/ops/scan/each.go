@@ -18,7 +18,8 @@ const fetchBytes = 4 << 20
 // Each calls `take` for every record in a span, including records of aborted and open transactions. A record is
 // valid only during the call. Offsets that were deleted or recorded as lost are skipped without an error. After an
 // error, `next` is the first offset that may not have been delivered. The batches after one that cannot be unpacked are still read.
-func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, firstErr error) {
+func Each(ctx context.Context, l Leaders, s Span,
+	take func(offset int64, r decode.Record, isAborted bool)) (next int64, firstErr error) {
 	var u unpacker
 	next = s.To
 	for s.From < s.To {
@@ -41,13 +42,13 @@ func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r deco
 	return next, firstErr
 }
 
-func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record)) error {
+func (u *unpacker) eachWithin(b *batch, s Span, take func(int64, decode.Record, bool)) error {
 	if b.base() >= s.To || b.IsGap() || b.Attributes.Control() || b.IsEmpty() {
 		return nil
 	}
 	kind := u.each(b, func(r *rawRecord) bool {
 		if at := int64(r.Offset); at >= s.From && at < s.To {
-			take(at, r.toDecode())
+			take(at, r.toDecode(), b.outcome == Aborted)
 		}
 		return true
 	})

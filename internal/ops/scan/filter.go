@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/jsonin"
 )
 
 // Filter selects records. A record must satisfy all conditions, and the zero value matches every record. Key and
@@ -128,11 +129,11 @@ func (t Text) isInHeader(name, value []byte) bool {
 		return false
 	}
 	term := strings.TrimPrefix(string(rest), " ")
-	return term == "" || ParseText(term).isIn(value) || term == decimalOf(value)
+	return term == "" || ParseText(term).isIn(value) || term == DecimalOf(value)
 }
 
-// decimalOf returns 4 or 8 bytes as the number that Kafka's deserializers read, and "" for other lengths.
-func decimalOf(b []byte) string {
+// DecimalOf returns 4 or 8 bytes as the number that Kafka's deserializers read, and "" for other lengths.
+func DecimalOf(b []byte) string {
 	switch len(b) {
 	case 4:
 		return strconv.Itoa(int(int32(binary.BigEndian.Uint32(b))))
@@ -232,10 +233,25 @@ func (f *Filter) matchesKey(key []byte) bool {
 }
 
 // matchesDecodedKey matches the filter against a key's decoded JSON. A key that is a JSON string also matches
-// without its quotes.
+// without its quotes, and an object matches with its fields in any order.
 func (f *Filter) matchesDecodedKey(text []byte) bool {
+	if !f.KeyPart && text[0] == '{' && bytes.HasPrefix(bytes.TrimSpace(f.Key[0]), []byte("{")) {
+		typed, typedErr := jsonin.Parse(f.Key[0])
+		stored, storedErr := jsonin.Parse(text)
+		if typedErr == nil && storedErr == nil && isSameJSON(typed, stored) {
+			return true
+		}
+	}
 	var plain string
 	return f.matchesKey(text) || text[0] == '"' && json.Unmarshal(text, &plain) == nil && f.matchesKey([]byte(plain))
+}
+
+// isSameJSON reports whether two values differ only in their layout and the order of their fields. It sorts their members.
+func isSameJSON(a, b *jsonin.Value) bool {
+	byName := func(x, y *jsonin.Value) int { return strings.Compare(x.Name, y.Name) }
+	slices.SortStableFunc(a.Members, byName)
+	slices.SortStableFunc(b.Members, byName)
+	return a.Kind == b.Kind && a.Name == b.Name && a.Text == b.Text && slices.EqualFunc(a.Members, b.Members, isSameJSON)
 }
 
 func (f *Filter) matchesHeaders(s *rawRecord) bool {

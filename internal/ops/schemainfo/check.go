@@ -135,7 +135,7 @@ func (c *idCounter) read(ctx context.Context, l scan.Leaders, partitions []int32
 		c.addUnchecked("partition %d was not read: %v", t.Partition, t.Err)
 	}
 	for _, s := range spans {
-		next, err := scan.Each(ctx, l, s, func(offset int64, r decode.Record) {
+		next, err := scan.Each(ctx, l, s, func(offset int64, r decode.Record, _ bool) {
 			c.Records++
 			for _, part := range parts {
 				c.count(Use{Part: part, Partition: s.Partition, Offset: offset}, r)
