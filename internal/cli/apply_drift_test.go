@@ -130,6 +130,13 @@ func TestApply_AnExportRebuildsARandomClusterAndCheckFindsEveryChange(t *testing
 			}
 			topics := "topic apply -f " + properties(t, from.run("topic describe * -O yaml").want(t, 0).out)
 			users := "user apply -f " + properties(t, from.operate("user export").want(t, 0).out)
+			for _, line := range c.fill { // An export has no passwords.
+				if strings.HasPrefix(line, "user create") {
+					to.operate(users).want(t, 0, "missing")
+					to.operate(users+" --check").want(t, 10, "password for SCRAM-SHA-512")
+					to.operate(line).want(t, 0)
+				}
+			}
 			want := from.declarable()
 			for _, apply := range []string{topics, users} {
 				for _, p := range []cliCluster{from, to} {
@@ -189,9 +196,10 @@ func TestTopicApply_PruneKeepsRecordsAndProtectedSettings(t *testing.T) {
 	p.run(apply+" --prune --yes --keep-records").want(t, 1, "nothing was changed")
 	p.run(apply+" --prune --dry-run").want(t, 0, "would-alter (retention.ms: -1 -> the broker's default")
 	p.run(apply+" --prune --yes --check").want(t, 10).prints(t, "t: differs ("+all+")\nscratch: undeclared\n")
-	p.run(apply+" --prune --yes").want(t, 0, "t: altered", stays+")")
+	p.run(apply+" --prune --yes").want(t, 0, "t: altered", stays+")", "kept out of the archive", "--delete archive.enable")
 	p.run("topic describe t --all-configs").want(t, 0, "holdfast.removed.retention.ms")
-	p.run(apply+" --check").want(t, 10).prints(t, "t: differs ("+stays+")\nscratch: undeclared\n")
+	p.run(apply+" --check").want(t, 10).prints(t, "t: differs (retention.ms=-1 was removed, but is in force until "+
+		"topic.delete.retention.ms has passed; "+stays+")\nscratch: undeclared\n")
 
 	p.run("topic apply -f "+properties(t, "{name: a.b}")+" -f "+properties(t, "{name: a_b}")).want(t, 1, "nothing was changed")
 	p.run("topic list a.b").want(t, 1)
@@ -249,4 +257,35 @@ func TestTopicApply_PartitionsThatStopAStreamsGroupNeedAConfirmation(t *testing.
 	p.run(apply).want(t, 2, "stop the streams group words", "--yes")
 	p.run(apply+" --dry-run").want(t, 0, "new: would-create", "cannot run with the new partitions")
 	p.run(apply+" --yes").want(t, 0, "new: created", "partitions: 1 -> 2")
+}
+
+func TestTopicApply_ComparesParsedValuesAndNamesTheDelay(t *testing.T) {
+	t.Parallel()
+	p := startCluster(t, brokertest.LoopbackOptions{})
+	p.run("topic create t -c cleanup.policy=compact,delete -c preallocate=true -c min.cleanable.dirty.ratio=0.5").want(t, 0)
+	file := `{name: t, configs: {cleanup.policy: "delete, compact", preallocate: "TRUE", min.cleanable.dirty.ratio: "0.50"}}`
+	p.run("topic apply --check -f "+properties(t, file)).want(t, 0).prints(t, "t: unchanged\n")
+	p.run("topic apply --check -f "+properties(t, strings.Replace(file, "0.50", "0.51", 1))).want(t, 10, "0.5 -> 0.51")
+	for name, setting := range map[string]string{"a": "cleanup.policy=compact", "b": "retention.ms=-1"} {
+		p.run("topic create "+name+" -c "+setting).want(t, 0)
+		apply := "topic apply -f " + properties(t, "{name: "+name+"}")
+		p.run(apply+" --prune").want(t, 0, "a day by default", "topic alter "+name+" --set "+setting)
+		p.run(apply+" --check").want(t, 0, name+": unchanged ("+setting+" was removed, but is in force")
+	}
+	p.run("topic apply -f "+properties(t, "{name: wide, replicas: 3}")).want(t, 1, "add --cap-replicas")
+}
+
+func TestUserApply_ChecksMechanismsAndUnits(t *testing.T) {
+	t.Parallel()
+	x := newApplyRig(t)
+	x.apply("{name: ann, password: hunter, quotas: {request_percentage: 50%}}").want(t, 0)
+	export := x.run("", "user", "export").want(t, 0, "SCRAM-SHA-512").out
+	x.apply(export, "--prune", "--set-passwords").want(t, 0, "user ann | unchanged")
+	x.apply(strings.Replace(export, "512", "256", 1), "--prune", "--yes").want(t, 0, "missing | password for SCRAM-SHA-256")
+	x.apply(export, "--check").want(t, 0)
+	x.run("", "user", "delete", "ann", "-y").want(t, 0)
+	x.apply(export, "--check").want(t, 10, "missing | password for SCRAM-SHA-512")
+	x.apply("{name: ann, quotas: {request_percentage: 10MiB}}").want(t, 2, "50 or 50%")
+	x.run("", "quota", "set", "request_percentage=10MiB", "--user", "ann").want(t, 2, "50 or 50%")
+	x.run("", "quota", "set", "request_percentage=50%", "--user", "ann").want(t, 0)
 }

@@ -32,7 +32,7 @@ func TestConsumeFilters(t *testing.T) {
 		"--field|n=9007199254740993": "0;", "--field|n == 7": "4;", "--field|n>7": "0;1;", "--field|n>6|--field|n<8": "4;",
 		"--field|city!=Oslo": "0;", "--field|city~sl": "1;", "--field|note": "1;", `--field|note=""`: "1;",
 		"--field|n=7|--decode|-f|%v": `{"n":7}`, "--field|n=7|-f|%v": string(avro.Value), "--key|bob|-f|%V": "100004",
-		"--key|cy|--decode|--meta-only": "4;",
+		"--key|cy|--decode|--meta-only": "4;", "--field|n>=7|--field|n<=7": "4;",
 	} {
 		if got := run(line).want(t, 0).out; got != want {
 			t.Errorf("%s: printed %q, want %q", line, got, want)
@@ -44,10 +44,21 @@ func TestConsumeFilters(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"--key|a|--group|g": "would skip the records", "--field|n|--share-group|g": "would skip the records", "--value|": "need a text",
-		"--key|a|--key|b": "one key at a time", "--field|n>=7": "expected PATH", "--field|n is 7": "expected PATH",
+		"--key|a|--key|b": "one key at a time", "--field|n=>7": "expected PATH", "--field|n is 7": "expected PATH",
 		"--field|n=": "expected PATH", "--field|n>ten": "is not a number", "--field|=7": "name the field",
 	} {
 		run(line).want(t, 2, want)
 	}
 	run("--field|n=7|--schema-registry|http://"+addr).want(t, 1, "decode the value of topic t partition 0 offset 4")
+}
+
+func TestConsumeField_CountsBrokenJSON(t *testing.T) {
+	t.Parallel()
+	var records []*kgo.Record
+	for _, value := range []string{"\ufeff{\"id\":7}", `{"id":7,"x":NaN}`, ` [{"id":7`, "plain text", "", `{"id":7}`} {
+		records = append(records, &kgo.Record{Value: []byte(value)})
+	}
+	addr, _ := withRecords(t, 1, records...)
+	hf(t, "", "consume", "t", "-o", ":end", "-f", "%o;", "--field", "id=7", "-b", addr).
+		want(t, 0, "is not valid JSON", "3 records did not decode").prints(t, "5;")
 }

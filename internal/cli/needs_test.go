@@ -72,3 +72,29 @@ func TestRefusal_ARegistrationNamesWrite(t *testing.T) {
 	hf(t, `"int"`, register...).want(t, 1, "needs the WRITE permission")
 	hf(t, `"int"`, append(register, "--dry-run")...).want(t, 1, "needs the DESCRIBE permission")
 }
+
+func TestRefusal_OfOneNameChangesNothing(t *testing.T) {
+	t.Parallel()
+	addr, secret := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"})
+	at := func(line string) result { return hf(t, "", append(strings.Fields(line), "-b", addr)...) }
+	for _, line := range []string{"topic create a b a-old b-old hidden -p 1", "topic delete a-old b-old -y",
+		"group seek a --to start --topic hidden --execute", "group seek b --to start --topic hidden --execute"} {
+		at(line).want(t, 0)
+	}
+	for _, line := range []string{"acl create ANONYMOUS --allow all --topic a* --group a",
+		"acl create ANONYMOUS --allow describe --topic b* --group b", "cluster config set security.mode=enforce"} {
+		at(line+" -X broker.secret.file="+secret).want(t, 0)
+	}
+	for _, flag := range []string{" --dry-run", " --yes"} {
+		at("topic delete a b"+flag).want(t, 1, "lacks DELETE on topic b", "Nothing was deleted")
+		at("topic purge a-old b-old"+flag).want(t, 1, "lacks DELETE on topic b-old", "Nothing was deleted")
+		at("group delete a b"+flag).want(t, 1, "lacks DELETE on group b", "Nothing was deleted")
+		at("topic trim b -o end"+flag).want(t, 1, "lacks DELETE on topic b")
+	}
+	at("topic delete b --dry-run").want(t, 0, "warning: this user lacks DELETE")
+	at("topic apply --check -f "+properties(t, "{name: hidden}")).want(t, 1, "needs DESCRIBE and DESCRIBE_CONFIGS")
+	at("group delete a --yes").want(t, 0, "0 committed offsets in visible topics", "are not counted", "a: deleted")
+	at("topic delete a --yes").want(t, 0, "a: deleted")
+	at("topic purge a-old --yes").want(t, 0, "a-old: purged")
+}

@@ -491,7 +491,8 @@ func TestProduce_ResumeSaysWhenItCannotHelp(t *testing.T) {
 	_, addr := fake(t, "t")
 	file := filepath.Join(t.TempDir(), "left")
 	hf(t, "1 a\nbad\n2 b\n", "produce", "t", "-f", `%p{ascii} %v\n`, "-b", addr, "--unacked-file", file).want(t, 1, "line 2")
-	hf(t, "", "produce", "--resume", file, "-b", addr).want(t, 10, "will not help", "acknowledged=0 failed=0 unknown=0")
+	hf(t, "", "produce", "--resume", file, "-b", addr).want(t, 10, "Resume again once that is fixed", "--resume "+file+" -b "+addr,
+		"acknowledged=0 failed=0 unknown=0")
 	if err := os.WriteFile(file, []byte("2 b\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -84,6 +84,9 @@ func (n Needs) requirements() (path string, _ []requirement) {
 		return "", nil
 	}
 	path = strings.TrimPrefix(n.cmd.CommandPath(), n.cmd.Root().Name()+" ")
+	if isCheck, _ := n.cmd.Flags().GetBool("check"); isCheck && path == "topic apply" {
+		return path + " --check", []requirement{{"topic", "describe,describe-configs", unnamed}}
+	}
 	return path, commandRequirements[path]
 }
 

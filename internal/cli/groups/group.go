@@ -416,6 +416,9 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 const withoutOffsets = "Consumers that come back begin where auto.offset.reset says. " +
 	"With latest, they skip the records that they have not read."
 
+// inVisibleTopics follows a count that may leave out topics.
+const inVisibleTopics = " in visible topics"
+
 func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool) error {
 	names = command.Distinct(names)
 	p, err := plan.DeleteGroups(ctx, a.Conn, names...)
@@ -426,12 +429,20 @@ func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool
 		return err
 	}
 	for _, d := range p.Groups {
+		if d.Denied != nil {
+			return failure.WithFix(d.Denied, "Nothing was deleted.")
+		}
 		if d.LikelyRefusal != nil && len(names) > 1 && !dryRun { // A single group is left to the broker.
 			return failure.WithFix(d.LikelyRefusal, "Nothing was deleted.")
 		}
 	}
 	planned, offsets := a.showGroupDeletion(ctx, p)
-	if offsets > 0 {
+	counted := units.Plural(offsets, "committed offset")
+	if p.MayOmitOffsets {
+		counted += inVisibleTopics
+		a.Talk("Offsets in topics that this user may not describe are deleted too, but are not counted.")
+	}
+	if offsets > 0 || p.MayOmitOffsets {
 		a.Talk(withoutOffsets)
 	}
 	if dryRun {
@@ -441,7 +452,7 @@ func (a *app) deleteGroups(ctx context.Context, names []string, yes, dryRun bool
 		a.Talk("%s: %s", display.Clean(r.Group), r.Detail)
 	}
 	if err := a.Confirm(yes, fmt.Sprintf("Deleting %s with %s on %s cannot be undone.",
-		units.Plural(len(names), "group"), units.Plural(offsets, "committed offset"), a.Target)); err != nil {
+		units.Plural(len(names), "group"), counted, a.Target)); err != nil {
 		return err
 	}
 	results, err := p.Apply(ctx)
@@ -472,6 +483,9 @@ func (a *app) showGroupDeletion(ctx context.Context, p plan.GroupsDeletion) (lis
 		if d.IsShare {
 			detail = fmt.Sprintf("share group, %s, %s, state in %s, unfinished: %s",
 				state, units.Plural(len(d.Members), "member"), units.Plural(d.Offsets, "partition"), recordsText(d.Unfinished))
+		}
+		if p.MayOmitOffsets {
+			detail += inVisibleTopics
 		}
 		list = append(list, groupResult{Group: d.Group, Result: "would-delete", Detail: detail})
 	}

@@ -72,7 +72,7 @@ func (o *filterOptions) conditions() (all []scan.Filter, _ error) {
 var (
 	fieldCondition = regexp.MustCompile(`(?s)^\s*([^=!~<>]*?)\s*([=!~<>]+|$)\s*(.*?)\s*$`)
 	comparisons    = map[string]scan.Comparison{"": scan.Exists, "=": scan.Is, "==": scan.Is, "!=": scan.IsNot, "~": scan.Contains,
-		">": scan.Above, "<": scan.Below}
+		">": scan.Above, "<": scan.Below, ">=": scan.AtLeast, "<=": scan.AtMost}
 )
 
 // parseField parses the value of --field.
@@ -82,7 +82,7 @@ func parseField(condition string) (*scan.FieldFilter, error) {
 	comparison, isKnown := comparisons[operator]
 	// "total is 5" must not pass for the name of a field that no record has.
 	if !isKnown || operator == "" && strings.Contains(path, " ") || operator != "" && text == "" {
-		return nil, errors.New(`expected PATH alone, or with one of = != > < ~ and a text; ` +
+		return nil, errors.New(`expected PATH alone, or with one of = != > >= < <= ~ and a text; ` +
 			`put an empty text, or one that begins with such a sign, in double quotes`)
 	}
 	return scan.NewFieldFilter(path, comparison, text)
@@ -140,8 +140,12 @@ func (f *recordFilter) test(ctx context.Context, r *kgo.Record) (bool, error) {
 	}
 	f.undecided++
 	if f.undecided <= undecidedShown {
+		why := "it begins like JSON, but is not valid JSON"
+		if failed.Outcome != decode.NoID {
+			why = whyUndecoded(r, part, failed)
+		}
 		f.decoding.app.Talk("warning: topic %s partition %d offset %d may match, but its %s does not decode: %s",
-			r.Topic, r.Partition, r.Offset, part, whyUndecoded(r, part, failed))
+			r.Topic, r.Partition, r.Offset, part, why)
 	}
 	return false, nil
 }

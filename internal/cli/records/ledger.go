@@ -102,11 +102,11 @@ func headerOf(o inputOptions) stateHeader {
 
 // createLedger begins a new pair of files. A file that still holds input is
 // never overwritten.
-func createLedger(path string, o inputOptions, c clock.Clock) (*ledger, error) {
+func createLedger(path string, o inputOptions, c clock.Clock, clusterFlags ...any) (*ledger, error) {
 	if st, err := os.Stat(path); err == nil && st.Size() > 0 {
 		return nil, failure.WithFix(fmt.Errorf("--unacked-file %s: it still holds %s of unacknowledged input from an earlier run",
 			path, units.Plural(st.Size(), "byte")),
-			"Send them with `%s`, or choose another file.", shell.Holdfast("produce").With("--resume", path))
+			"Send them with `%s`, or choose another file.", shell.Holdfast("produce").With("--resume", path).With(clusterFlags...))
 	}
 	l, err := openLedger(path, c)
 	if err != nil {

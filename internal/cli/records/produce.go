@@ -142,7 +142,7 @@ func (a *app) produce(cmd *cobra.Command, o produceOptions) error {
 	case o.resume != "":
 		keep, err = resumeLedger(o.resume, o.goesOn, &o.input, a.Streams.Clock)
 	case o.unackedFile != "":
-		keep, err = createLedger(o.unackedFile, o.input, a.Streams.Clock)
+		keep, err = createLedger(o.unackedFile, o.input, a.Streams.Clock, a.ClusterFlags()...)
 	}
 	if err != nil {
 		return err

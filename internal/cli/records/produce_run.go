@@ -411,7 +411,8 @@ func (p *producing) finish(end ending) error {
 	}
 	if p.stuck(end, counts) {
 		code = command.ExitBad
-		p.app.Talk("sending it again will not help: %s starts with a record that cannot be sent as it is; fix or remove it there", p.keep.path)
+		p.app.Talk("%s starts with a record that was not accepted, for the reason above. Resume again once that is fixed: "+
+			"in the cluster, if a topic or an ACL is missing, or else by correcting or removing the record in the file", p.keep.path)
 	}
 	p.sayWhy(end, counts, doubt)
 	p.sayTombstones()
@@ -466,8 +467,8 @@ func (p *producing) sayWhy(end ending, counts [3]int64, doubt string) {
 	}
 }
 
-// stuck reports whether a resumed run came to nothing but a record that will
-// never be taken: a script that resumes until it succeeds would do so for ever.
+// stuck reports whether a resumed run came to nothing but a record that is not taken
+// until somebody acts: a script that resumes until it succeeds would do so for ever.
 func (p *producing) stuck(end ending, counts [3]int64) bool {
 	hopeless := counts[produce.Refused] > 0 || end.read != nil && !end.unread && p.source.keepFault == nil
 	return p.keep != nil && p.keep.resumed && hopeless && !end.interrupted && !end.gaveUp && counts[produce.Acknowledged] == 0 &&
@@ -486,7 +487,7 @@ func (p *producing) settle(complete, isRefused bool) error {
 			condition = "once the reason for the refusal is fixed, "
 		}
 		p.app.Talk("%d bytes of input were not acknowledged and are in %s; %s`%s` sends them", left, p.keep.path, condition,
-			shell.Program(p.app.Called(), "produce").With("--resume", p.keep.path))
+			shell.Program(p.app.Called(), "produce").With("--resume", p.keep.path).With(p.app.ClusterFlags()...))
 	}
 	return nil
 }

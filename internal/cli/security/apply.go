@@ -108,7 +108,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 	a.warnOfGroups(ctx, p.changes)
 	notes := slices.Concat(w.notes, p.notes())
 	if w.rules > 0 {
-		if mode := cluster.laxMode(ctx); mode != "" {
+		if mode := accessadmin.LaxMode(ctx, cluster.adm); mode != "" {
 			notes = append(notes, "warning: ACLs keep no client from its topics until security.mode is enforce; it is "+mode)
 		}
 	}
@@ -118,7 +118,7 @@ func (a *App) apply(ctx context.Context, cluster applier, w *desiredState, o app
 		}
 		err = cluster.run(ctx, p.changes)
 	}
-	printErr := a.printApplied(appliedRows(w.subjects, p.changes, has, o.resultOf))
+	printErr := a.printApplied(appliedRows(w.subjects, slices.Concat(p.changes, p.unsettable), has, o.resultOf))
 	if err != nil {
 		a.Talk("%s", stopText(err, p.changes))
 		return err
@@ -194,8 +194,8 @@ func (a *App) confirmRemovals(changes []*change, yes bool) error {
 type appliedRow struct {
 	For    string `json:"for"`
 	Change string `json:"change,omitempty"`
-	// Result is "created", "altered", "deleted", "would-...", "unchanged", "absent", "failed" or "skipped". With --check, it
-	// may also be "missing", "differs", "extra" or "undeclared".
+	// Result is "created", "altered", "deleted", "would-...", "unchanged", "absent", "missing", "failed" or "skipped".
+	// With --check, it may also be "differs", "extra" or "undeclared".
 	Result string `json:"result"`
 	Error  string `json:"error,omitempty"`
 	// Command deletes something that the files lack, and that --prune does not remove.
@@ -213,6 +213,8 @@ var pastTense = map[string]string{"create": "created", "alter": "altered", "dele
 
 func (o applyOptions) resultOf(c *change) string {
 	switch {
+	case c.verb == "":
+		return "missing"
 	case o.dryRun:
 		return "would-" + c.verb
 	case c.done:

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/protocol/kafka"
@@ -186,25 +185,4 @@ func alterQuotas(ctx context.Context, batch []*change,
 		}
 	}
 	return nil
-}
-
-// laxMode returns the cluster's security.mode if ACLs are not enforced. It returns "" if they are, or if the mode
-// cannot be fetched.
-func (x applier) laxMode(ctx context.Context) string {
-	brokers, err := x.adm.ListBrokers(ctx)
-	if err != nil || len(brokers) == 0 {
-		return ""
-	}
-	all, err := x.adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
-	if err != nil || len(all) == 0 {
-		return ""
-	}
-	values := map[string]string{}
-	for _, c := range all[0].Configs {
-		values[c.Key] = c.MaybeValue()
-	}
-	if values[config.SecurityModeKey] == config.SecurityEnforce || values["authorizer.class.name"] != "" {
-		return ""
-	}
-	return values[config.SecurityModeKey]
 }

@@ -13,7 +13,6 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -36,13 +35,13 @@ type subject struct {
 	group  kafka.Principal
 	rules  []access.Rule
 	quotas quota.Values
-	login  *desiredLogin // login is nil if the files specify no password.
+	login  *desiredLogin // login is nil if the files specify neither a password nor mechanisms.
 }
 
 // desiredLogin is a user's desired SCRAM mechanisms and the source of the password.
 type desiredLogin struct {
 	mechanisms []kadm.ScramMechanism // If mechanisms is empty, the user keeps its current mechanisms, and a new user gets the default.
-	origin     passwordOrigin
+	origin     passwordOrigin        // origin is nil if the files name only mechanisms.
 }
 
 func (s *subject) name() string { return s.entity.User.Text }
@@ -186,10 +185,10 @@ func (s *subject) setLogin(login desiredLogin) error {
 }
 
 func (s *subject) setQuota(kind quota.Kind, field *command.Node) error {
-	value, ok := units.ParseRate(field.Text)
+	value, _, err := accessadmin.ParseLimit(kind.String(), field.Text)
 	switch {
-	case !ok:
-		return field.Errorf("%s: expected a number, such as 50 or 10MiB", field.Key)
+	case err != nil:
+		return field.Errorf("%v", err)
 	case kind.Check(value) != "":
 		return field.Errorf("%s: %s", field.Key, kind.Check(value))
 	case !kind.AppliesTo(s.entity):

@@ -80,7 +80,9 @@ func (s *subject) readLogin(n *command.Node) error {
 		return err
 	case len(origins) == 0 && len(names) == 0:
 		return nil
-	case len(origins) != 1:
+	case len(origins) == 0: // An export has mechanisms, and no passwords.
+		origins = []passwordOrigin{nil}
+	case len(origins) > 1:
 		return n.Errorf("%s: expected one of password_file, password_env and password", s)
 	}
 	mechanisms, err := (&userPassword{mechanisms: names, iterations: accessadmin.DefaultIterations}).parsed()

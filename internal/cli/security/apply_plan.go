@@ -39,7 +39,7 @@ type change struct {
 	of    *subject
 	stage stage
 	text  string
-	verb  string // "create", "alter" or "delete"
+	verb  string // "create", "alter" or "delete"; empty for a change that cannot be made
 
 	rule       access.Rule
 	quota      kadm.AlterClientQuotaOp
@@ -75,6 +75,8 @@ type planner struct {
 	unchecked int       // unchecked counts the existing passwords that are kept, and may differ from those in the files.
 	// passwordless holds the users that have a password neither in the files nor in the cluster.
 	passwordless []*subject
+	// unsettable holds the declared mechanisms that the cluster lacks, and for which the files have no password.
+	unsettable []*change
 }
 
 func (p *planner) add(c change) {
@@ -168,10 +170,18 @@ func (p *planner) planLogin(s *subject) error {
 		want = []kadm.ScramMechanism{p.defaultMechanism()}
 	}
 	missing, extra := lacking(want, has), lacking(has, want)
+	if s.login.origin == nil && len(missing) > 0 && !p.o.check { // Nothing is pruned, because the user could then not log in.
+		text := passwordText(missing) + "; add password_file or password_env"
+		if len(has) > 0 {
+			text += ", and use --set-passwords"
+		}
+		p.unsettable = append(p.unsettable, &change{of: s, stage: setPassword, text: text})
+		return nil
+	}
 	if len(extra) > 0 {
 		p.add(change{of: s, stage: removePassword, verb: "delete", text: passwordText(extra), mechanisms: extra})
 	}
-	if p.o.check { // No password is read, so a check needs no access to them.
+	if p.o.check || s.login.origin == nil { // No password is read, so a check needs no access to them.
 		if len(missing) > 0 {
 			p.add(change{of: s, stage: setPassword, verb: "create", text: passwordText(missing)})
 		}

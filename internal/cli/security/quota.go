@@ -13,7 +13,6 @@ import (
 	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/platform/units"
 	"holdfast/internal/security/quota"
 	"holdfast/internal/serving/drop"
 )
@@ -107,10 +106,13 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			}
 			var ops []kadm.AlterClientQuotaOp
 			for _, word := range args {
-				key, text, _ := strings.Cut(word, "=")
-				value, ok := units.ParseRate(text)
-				if !ok {
+				key, text, hasValue := strings.Cut(word, "=")
+				if !hasValue {
 					return failure.Usagef("%s: expected KEY=VALUE, such as producer_byte_rate=10MiB", display.Clean(word))
+				}
+				value, _, err := accessadmin.ParseLimit(key, text)
+				if err != nil {
+					return err
 				}
 				ops = append(ops, kadm.AlterClientQuotaOp{Key: key, Value: value})
 			}

@@ -15,7 +15,8 @@ func (a *App) userExportCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "export", Short: `Print all users, ACLs and quotas as a file for "user apply"`,
 		Args: command.ArgRange(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: "The file is YAML, unless you add -O json. It has no passwords, because the brokers store only their\n" +
-			"hashes. To create the users in another cluster, add password_file or password_env.\n\n" +
+			"hashes. It lists each user's mechanisms, so that --check finds a deleted password. To create the\n" +
+			"users in another cluster, add password_file or password_env.\n\n" +
 			"The exit status is 11 if a file cannot state everything. A warning says what is left out.",
 		Example: "  holdfast user export > users.yaml\n  holdfast user apply -f users.yaml --check",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
@@ -106,6 +107,8 @@ type wantedTopic struct {
 	Factor wantedReplicas `json:"replication_factor"`
 
 	removed []string // removed holds the keys of the settings that --prune removes.
+	// grown holds the new partition counts of all topics that the files enlarge.
+	grown map[string]int32
 }
 
 // wantedReplicas is a number, with or without quotes.
@@ -270,6 +273,7 @@ type appliedTopic struct {
 	unread, obstacle error
 	extra            map[string]string // extra holds the topic's own settings that the file lacks, and that stay.
 	unmet            []string          // unmet describes the values of the file that --cap-replicas does not apply.
+	delayed          []string          // delayed describes the removed settings that are still in force.
 }
 
 // applyTopics lets the broker check all changes, and then makes them.
@@ -283,7 +287,11 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		return err
 	}
 	undeclared := a.undeclaredTopics(ctx, all, wanted)
+	a.noteUnprunable(plan, o)
 	if o.check {
+		if err := a.markHidden(ctx, plan); err != nil {
+			return err
+		}
 		return a.printDrift(plan, undeclared)
 	}
 	a.noteUndeclared(undeclared)
@@ -304,6 +312,8 @@ func (a *App) applyTopics(ctx context.Context, adm *kadm.Client, wanted []wanted
 		}
 	}
 	switch {
+	case errors.Is(err, kerr.InvalidReplicationFactor) && !o.capReplicas:
+		a.Talk("nothing was changed; for a development cluster with fewer brokers than the file needs, add --cap-replicas")
 	case err != nil:
 		a.Talk("nothing was changed")
 	case !o.dryRun:
@@ -391,11 +401,14 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, all kadm.TopicDe
 		}
 	}
 	var names []string
-	factors := map[string]int{}
+	factors, grown := map[string]int{}, map[string]int32{}
 	for _, w := range wanted {
 		if all.Has(w.Topic) {
 			names = append(names, w.Topic)
 			factors[w.Topic] = int(w.Replicas)
+			if int(w.Partitions) > len(all[w.Topic].Partitions) {
+				grown[w.Topic] = int32(w.Partitions)
+			}
 		}
 	}
 	if all, err = withTargetReplicas(ctx, a, all, factors); err != nil {
@@ -425,6 +438,7 @@ func (a *App) planTopics(ctx context.Context, adm *kadm.Client, all kadm.TopicDe
 				w.Replicas = 0 // --check still shows the other differences.
 			}
 			w.removed, t.extra = o.extraSettings(w, resource.Configs)
+			w.grown, t.delayed = grown, delayedRemovals(resource.Configs)
 			t.steps = a.alterSteps(adm, w, has, resource.Configs, spread)
 		}
 		list = append(list, t)
@@ -524,7 +538,7 @@ func (a *App) alterSteps(adm *kadm.Client, w wantedTopic, has kadm.TopicDetail, 
 		}
 	}
 	if n := int(w.Partitions); n > len(has.Partitions) {
-		growth := plan.GrowthRequest{Topics: []string{w.Topic}, Total: n, Pending: changes}
+		growth := plan.GrowthRequest{Topics: []string{w.Topic}, Total: n, Pending: changes, Alongside: w.grown}
 		steps = append(steps, a.growthStep(growth, len(has.Partitions), had > 0))
 	}
 	return steps
@@ -585,7 +599,7 @@ func (a *App) settingsStep(w wantedTopic, configs []kadm.Config, needsCopies boo
 	var changes []kadm.AlterConfig
 	for _, key := range slices.Sorted(maps.Keys(w.Configs)) {
 		value := w.Configs[key]
-		if old, ok := own[key]; !ok || old != value {
+		if old, ok := own[key]; !ok || !isSameValue(key, old, value) {
 			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
 		}
 	}

@@ -324,7 +324,7 @@ func (a *App) trimTopic(ctx context.Context, topic string, o topicTrim) error {
 		return err
 	}
 	t, err := plan.TrimTopic(ctx, a.Conn, q)
-	if err != nil {
+	if err := cmp.Or(err, t.Denied); err != nil {
 		return err
 	}
 	var list []topicResult

@@ -59,6 +59,9 @@ func (o *topicDelete) run(ctx context.Context, names []string) error {
 			return failure.WithFix(t.LikelyRefusal, "Nothing was deleted.")
 		}
 	}
+	if err := o.checkMayDelete(ctx, names); err != nil {
+		return err
+	}
 	o.warner().deletion(d)
 	planned, total := wouldDelete(d.Topics), d.Records()
 	undoText, note := undoOutcome(d.Undo)
@@ -82,6 +85,14 @@ func (o *topicDelete) run(ctx context.Context, names []string) error {
 		return err
 	}
 	return o.printResults(results, d.MayHaveGroups)
+}
+
+func (a *App) checkMayDelete(ctx context.Context, topics []string) error {
+	warning, err := plan.CheckMayDelete(ctx, a.Conn, topics)
+	if warning != "" {
+		a.Talk("warning: %s", warning)
+	}
+	return err
 }
 
 // These end the confirmation prompt of a deletion that cannot be undone, or that may not be undoable.

@@ -9,9 +9,11 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -27,7 +29,7 @@ func (o topicApply) extraSettings(w wantedTopic, configs []kadm.Config) (removed
 		if _, isDeclared := w.Configs[c.Key]; isDeclared || c.Source != kmsg.ConfigSourceDynamicTopicConfig {
 			continue
 		}
-		if o.prune && !o.check && o.mayPrune(c) {
+		if o.prune && !o.check && o.whyNotPruned(c.Key, c.MaybeValue()) == "" {
 			removed = append(removed, c.Key)
 		} else {
 			stay[c.Key] = c.MaybeValue()
@@ -37,17 +39,86 @@ func (o topicApply) extraSettings(w wantedTopic, configs []kadm.Config) (removed
 	return removed, stay
 }
 
-// mayPrune reports whether --prune removes a setting. Removing the others could back up data that was kept out of the
-// archive, move or delete tiered records, unthrottle a reassignment, or lower what --cap-replicas never lowers.
-func (o topicApply) mayPrune(c kadm.Config) bool {
-	switch c.Key {
-	case config.ArchiveEnableKey:
-		return strings.EqualFold(strings.TrimSpace(c.MaybeValue()), "true")
-	case minISRKey:
-		return !o.capReplicas
+// whyNotPruned returns what the removal of a setting could do, if --prune leaves it for that reason, and otherwise "".
+func (o topicApply) whyNotPruned(key, value string) string {
+	switch {
+	case key == config.ArchiveEnableKey && !isSameValue(key, value, "true"):
+		return "back up records that were kept out of the archive"
+	case key == minISRKey && o.capReplicas:
+		return "lower it, which --cap-replicas never does"
+	case strings.HasPrefix(key, "remote."), strings.HasPrefix(key, "local.retention."):
+		return "move or delete tiered records"
+	case strings.HasSuffix(key, ".throttled.replicas"):
+		return "unthrottle a reassignment"
 	}
-	return !strings.HasPrefix(c.Key, "remote.") && !strings.HasPrefix(c.Key, "local.retention.") &&
-		!strings.HasSuffix(c.Key, ".throttled.replicas")
+	return ""
+}
+
+// noteUnprunable says why --prune leaves a setting that the files lack, and how to remove it.
+func (a *App) noteUnprunable(topics []appliedTopic, o topicApply) {
+	for _, t := range topics {
+		for _, key := range slices.Sorted(maps.Keys(t.extra)) {
+			if why := o.whyNotPruned(key, t.extra[key]); why != "" && (o.prune || o.check) {
+				a.Talk("%s: --prune leaves %s, because its removal could %s. Add it to the file, or remove it with `%s`",
+					t.name, key, why, commandHere(a, "topic alter", t.name).With("--delete", key))
+			}
+		}
+	}
+}
+
+// isSameValue reports whether two texts mean the same value of a topic setting. The order of a list counts only in
+// leader.racks.
+func isSameValue(name, first, second string) bool {
+	key, isKnown := config.TopicKey(name)
+	x, errX := config.ParseValue(key.Type, first)
+	y, errY := config.ParseValue(key.Type, second)
+	if !isKnown || errX != nil || errY != nil {
+		return first == second
+	}
+	switch key.Type {
+	case config.Bool, config.Int, config.Short, config.Long, config.Double:
+		return x.Bool == y.Bool && x.Int == y.Int && x.Double == y.Double
+	case config.List:
+		if name != config.LeaderRacksKey {
+			slices.Sort(x.List)
+			slices.Sort(y.List)
+		}
+		return slices.Equal(slices.Compact(x.List), slices.Compact(y.List))
+	}
+	return x.Text == y.Text
+}
+
+// delayedRemovals describes the settings of a topic that were removed, and that the brokers still apply.
+func delayedRemovals(configs []kadm.Config) (list []string) {
+	for _, c := range configs {
+		if key, isRemoved := strings.CutPrefix(c.Key, policy.RemovedPrefix); isRemoved {
+			list = append(list, display.Clean(key+"="+c.MaybeValue())+" was removed, but is in force until "+config.DeletedKeptForKey+" has passed")
+		}
+	}
+	return list
+}
+
+// markHidden sets `unread` of the topics that seem to be missing, but that the user may not describe.
+func (a *App) markHidden(ctx context.Context, topics []appliedTopic) error {
+	q, byName := kmsg.NewPtrMetadataRequest(), map[string]*appliedTopic{}
+	for i, t := range topics {
+		if t.isNew {
+			q.Topics, byName[t.name] = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &t.name}), &topics[i]
+		}
+	}
+	if len(q.Topics) == 0 {
+		return nil
+	}
+	answer, err := q.RequestWith(ctx, a.Client)
+	if err != nil {
+		return fmt.Errorf("ask whether the missing topics are only hidden from this user: %w", err)
+	}
+	for _, x := range answer.Topics {
+		if t := byName[display.Deref(x.Topic)]; t != nil && x.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			t.unread = kerr.TopicAuthorizationFailed
+		}
+	}
+	return nil
 }
 
 // result returns a result with the given details, followed by the differences that the command leaves as they are.
@@ -107,13 +178,13 @@ func (a *App) printDrift(topics []appliedTopic, undeclared []string) error {
 		for _, s := range t.steps {
 			details = append(details, s.text)
 		}
-		r := t.result("differs", details)
+		r := t.result("differs", slices.Concat(details, t.delayed))
 		switch {
 		case t.unread != nil:
 			r, firstErr = failed(t.name, t.unread, ""), display.CmpOr(firstErr, t.unread)
 		case t.isNew:
 			r.Result = "missing"
-		case r.Detail == "":
+		case len(details)+len(t.unmet)+len(t.extra) == 0:
 			r.Result = "unchanged"
 		}
 		differs = differs || r.Result != "unchanged"
@@ -140,16 +211,27 @@ func (a *App) allowRemovals(topics []plan.TopicAlteration, o topicApply) error {
 			}
 		}
 	}
-	if len(list) == 0 || o.dryRun {
-		return nil
-	}
-	if !o.yes && !a.Streams.InTTY {
+	if len(list) > 0 && !o.dryRun && !o.yes && !a.Streams.InTTY {
 		return failure.Usagef("nothing was changed, because removing %s would delete records\n"+
 			"add the setting to the file, or use --yes to confirm its removal", display.SomeNames(list))
 	}
-	a.Talk("The brokers may delay the effect of a removal by topic.delete.retention.ms. " +
-		"`holdfast cluster health` then shows how to undo it.")
+	for _, t := range topics {
+		a.noteDelays(t)
+	}
 	return nil
+}
+
+// noteDelays names the removals whose effect the brokers delay, because the topic then keeps fewer records. That does not
+// depend on the records that it has now.
+func (a *App) noteDelays(t plan.TopicAlteration) {
+	for _, c := range t.Configs {
+		keepsFewer := slices.ContainsFunc(t.Limits, func(l plan.Limit) bool { return l.Key == c.Name }) ||
+			slices.Contains(t.Sooner, c.Name) || c.Name == plan.PolicyKey && t.Compaction != nil
+		if c.Op == kadm.DeleteConfig && keepsFewer && policy.MayOutlastRemoval(c.Name) {
+			a.Talk("%s: the brokers delay the effect of removing %s by %s, a day by default. To undo the removal: %s", t.Topic, c.Name,
+				config.DeletedKeptForKey, commandHere(a, "topic alter", t.Topic).With("--set", c.Name+"="+t.Before.Values[c.Name]))
+		}
+	}
 }
 
 // deletesRecords reports whether the change of the setting `key` is one by which the topic may lose existing records.

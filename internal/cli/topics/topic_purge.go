@@ -56,6 +56,13 @@ func (o *topicPurge) run(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
+	var topics []string
+	for _, t := range chosen {
+		topics = append(topics, t.Topic)
+	}
+	if err := o.checkMayDelete(ctx, command.Distinct(topics)); err != nil {
+		return err
+	}
 	list, bytes := make([]topicResult, len(chosen)), int64(0)
 	tiered, inStore := ops.TieredTopics(ctx, o.Conn), ""
 	for i, t := range chosen {

@@ -97,7 +97,7 @@ func setQuota(r *console.Request) (dialog.Dialog, error) {
 	}
 	f := quotaForm{r.URL.Query()}
 	propose := func() (dialog.Proposal, error) {
-		value, text, err := parseLimit(f.Get("quota"), f.Get("limit"))
+		value, text, err := accessadmin.ParseLimit(f.Get("quota"), f.Get("limit"))
 		if err != nil {
 			return dialog.Proposal{}, err
 		}

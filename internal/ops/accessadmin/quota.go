@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/security/access"
 	"holdfast/internal/security/quota"
@@ -18,7 +19,7 @@ import (
 
 // AmountText formats a quota value for display. Byte rates get a unit, such as "1.0 MiB/s".
 func AmountText(key string, v float64) string {
-	if k, _ := quota.KindOf(key); (k == quota.ProducedBytes || k == quota.ConsumedBytes) && v < 1<<62 {
+	if k, _ := quota.KindOf(key); IsByteRate(k) && v < 1<<62 {
 		return units.Rate(int64(v))
 	}
 	return strconv.FormatFloat(v, 'g', -1, 64)
@@ -131,4 +132,30 @@ func AlterQuota(ctx context.Context, send QuotaSender, e kadm.ClientQuotaEntity,
 		}
 	}
 	return nil
+}
+
+// IsByteRate reports whether a quota is in bytes per second.
+func IsByteRate(kind quota.Kind) bool {
+	return kind == quota.ProducedBytes || kind == quota.ConsumedBytes
+}
+
+// ParseLimit parses the limit of the named quota. Only a byte rate may have a size's unit, and only request_percentage a
+// percent sign. `plain` is the limit as `holdfast quota set` takes it.
+func ParseLimit(key, typed string) (value float64, plain string, _ error) {
+	kind, _ := quota.KindOf(key) // The brokers refuse an unknown quota.
+	suffix, example := "/s", "50"
+	if kind == quota.RequestTime {
+		suffix, example = "%", "50 or 50%"
+	}
+	plain = strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(typed), suffix))
+	value, err := strconv.ParseFloat(plain, 64)
+	isNumber := err == nil
+	if IsByteRate(kind) {
+		value, isNumber = units.ParseRate(plain)
+		example = "1000000 or 10MiB"
+	}
+	if !isNumber {
+		return 0, "", failure.Usagef("the limit of %s must be a number such as %s, but is %q", key, example, typed)
+	}
+	return value, plain, nil
 }

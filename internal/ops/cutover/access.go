@@ -25,9 +25,11 @@ import (
 
 // grants holds the users, ACLs and quotas of a cluster.
 type grants struct {
-	users  []string
-	rules  []access.Rule
-	quotas map[quota.Entity]map[string]float64
+	users []string
+	// mechanisms holds the SCRAM mechanisms of each user. It is nil for the source of a link.
+	mechanisms map[string][]string
+	rules      []access.Rule
+	quotas     map[quota.Entity]map[string]float64
 	// unsupported explains each ACL and quota that this cluster cannot express. denies is true if one of those ACLs
 	// is a DENY ACL.
 	unsupported []string
@@ -174,7 +176,12 @@ func (l Link) grantsHere(ctx context.Context) (grants, error) {
 	if err != nil {
 		return g, fmt.Errorf("list the users here: %w", err)
 	}
-	g.users = slices.Sorted(maps.Keys(users))
+	g.users, g.mechanisms = slices.Sorted(maps.Keys(users)), map[string][]string{}
+	for name, u := range users {
+		for _, c := range u.CredInfos {
+			g.mechanisms[name] = append(g.mechanisms[name], c.Mechanism.String())
+		}
+	}
 	if g.rules, err = accessadmin.FindACLs(ctx, l.Conn.Client, access.Everything()); err != nil {
 		return g, fmt.Errorf("list the ACLs here: %w", err)
 	}
@@ -204,9 +211,10 @@ type AccessFile struct {
 
 // FileUser is one user in an AccessFile. It has no password, because the source stores only a SCRAM hash.
 type FileUser struct {
-	Name   string             `json:"name"`
-	ACLs   []map[string]any   `json:"acls,omitzero"`
-	Quotas map[string]float64 `json:"quotas,omitzero"`
+	Name       string             `json:"name"`
+	Mechanisms []string           `json:"mechanisms,omitzero"`
+	ACLs       []map[string]any   `json:"acls,omitzero"`
+	Quotas     map[string]float64 `json:"quotas,omitzero"`
 }
 
 // Export holds a cluster's users, ACLs and quotas as an access file, with what the file cannot carry.
@@ -247,7 +255,7 @@ func ExportOwnAccess(ctx context.Context, conn *ops.Conn) (Export, error) {
 	if err != nil {
 		return Export{}, err
 	}
-	g := grants{quotas: all.quotas, unsupported: all.unsupported}
+	g := grants{mechanisms: all.mechanisms, quotas: all.quotas, unsupported: all.unsupported}
 	for _, name := range all.users {
 		if name == strings.TrimSpace(name) {
 			g.users = append(g.users, name)
@@ -276,7 +284,7 @@ func (g grants) file() (f AccessFile) {
 		return users[p]
 	}
 	for _, name := range g.users {
-		userOf(kafka.Principal("User:" + name))
+		userOf(kafka.Principal("User:" + name)).Mechanisms = slices.Sorted(slices.Values(g.mechanisms[name]))
 	}
 	entries := map[access.Rule]map[string]any{} // keyed by the ACL without its operation
 	for _, r := range g.rules {

@@ -203,7 +203,8 @@ func refusalIn(answers kadm.AlterConfigsResponses, topic string) error {
 func (a *TopicAlteration) findLosses(ctx context.Context, conn *ops.Conn) {
 	values := map[string]*string{}
 	for _, c := range a.Configs {
-		if value, known := a.Before.NewValue(c); known {
+		value, known := a.Before.NewValue(c)
+		if known && (c.Op != kadm.DeleteConfig || value != a.Before.Values[c.Name]) { // No warning is about a value being removed.
 			values[c.Name] = &value
 		}
 	}

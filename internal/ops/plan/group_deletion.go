@@ -10,12 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/accessadmin"
 	"holdfast/internal/ops/display"
 )
 
 // GroupsDeletion is the plan for deleting groups.
 type GroupsDeletion struct {
 	Groups []GroupDeletion
+	// MayOmitOffsets is true if ACLs may hide topics from the user. Offsets in those are deleted, but not counted.
+	MayOmitOffsets bool
 
 	conn *ops.Conn
 }
@@ -31,6 +34,7 @@ type GroupDeletion struct {
 	Unfinished int64
 	// LikelyRefusal is set if the group has members. They may still leave before Apply.
 	LikelyRefusal error
+	Denied        error // Denied is set if the user lacks DELETE on the group.
 }
 
 // DeleteGroups counts the committed offsets that deleting the groups would lose, in the topics that the user may
@@ -57,8 +61,12 @@ func DeleteGroups(ctx context.Context, conn *ops.Conn, names ...string) (_ Group
 		if d.State != dead && d.State != empty {
 			d.LikelyRefusal = fmt.Errorf("group %s cannot be deleted until its consumers have stopped", display.Clean(name))
 		}
+		if conn.Secret.IsZero() && len(d.AuthorizedOperations) > 0 && !slices.Contains(d.AuthorizedOperations, kadm.OpDelete) {
+			d.Denied = fmt.Errorf("this user lacks DELETE on group %s: %w", display.Clean(name), kerr.GroupAuthorizationFailed)
+		}
 		all.Groups = append(all.Groups, d)
 	}
+	all.MayOmitOffsets = permissionsOf(ctx, conn).lacks(kadm.OpDescribeConfigs) || accessadmin.LaxMode(ctx, adm) == ""
 	return all, nil
 }
 

@@ -20,9 +20,12 @@ import (
 
 // GrowthRequest asks for more partitions.
 type GrowthRequest struct {
-	Topics []string
-	Total  int // Total is the new number of partitions, unless Add is set.
-	Add    int // Add is the number of partitions to add to each topic.
+	// Alongside holds the new partition counts of topics that other plans of the same change enlarge. A streams group
+	// may need the same count in several topics.
+	Alongside map[string]int32
+	Topics    []string
+	Total     int // Total is the new number of partitions, unless Add is set.
+	Add       int // Add is the number of partitions to add to each topic.
 	// Pending holds the changes of settings that are made before Apply. They may remove the reason for a Refusal, so
 	// Apply then asks the brokers again.
 	Pending []kadm.AlterConfig
@@ -72,7 +75,7 @@ func GrowTopics(ctx context.Context, conn *ops.Conn, q GrowthRequest) (Growth, e
 	}
 	if g.asksAgain = len(q.Pending) > 0; slices.ContainsFunc(g.Topics, g.isSent) {
 		g.findWarnings(ctx, details, q.Pending)
-		g.addStreamsGroups(ctx)
+		g.addStreamsGroups(ctx, q.Alongside)
 	}
 	return g, nil
 }
@@ -103,14 +106,16 @@ func (g *Growth) findWarnings(ctx context.Context, details kadm.TopicDetails, pe
 	}
 }
 
-func (g *Growth) addStreamsGroups(ctx context.Context) {
+func (g *Growth) addStreamsGroups(ctx context.Context, alongside map[string]int32) {
 	grown := map[string]int32{}
 	for _, t := range g.Topics {
 		if g.isSent(t) && t.Total > t.Now {
 			grown[t.Topic] = int32(min(t.Total, math.MaxInt32))
 		}
 	}
-	found := findStreamsGroups(ctx, g.conn, slices.Collect(maps.Keys(grown)), grown)
+	names := slices.Collect(maps.Keys(grown))
+	maps.Copy(grown, alongside)
+	found := findStreamsGroups(ctx, g.conn, names, grown)
 	g.Unchecked = append(g.Unchecked, found.unchecked...)
 	for i, t := range g.Topics {
 		g.Topics[i].Streams = found.byTopic[t.Topic]

@@ -124,7 +124,8 @@ func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.Descri
 	if err != nil {
 		return g, false, fmt.Errorf("group %s: %w", display.Clean(name), err)
 	}
-	g = kadm.DescribedGroup{Group: name, Coordinator: d.Coordinator, State: d.GroupState, ProtocolType: sharesettings.Type}
+	g = kadm.DescribedGroup{Group: name, Coordinator: d.Coordinator, State: d.GroupState, ProtocolType: sharesettings.Type,
+		AuthorizedOperations: d.AuthorizedOperations}
 	for _, m := range d.Members {
 		g.Members = append(g.Members, kadm.DescribedGroupMember{MemberID: m.MemberID, ClientID: m.ClientID, ClientHost: m.ClientHost})
 	}

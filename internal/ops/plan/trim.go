@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
@@ -58,6 +59,7 @@ type Trim struct {
 	// Refusal is set if the brokers would refuse some partitions because of retention.groups. No partition is trimmed then.
 	Refusal       error
 	LikelyRefusal error // LikelyRefusal is set for an internal topic.
+	Denied        error // Denied is set if the user lacks DELETE on the topic.
 
 	conn  *ops.Conn
 	force bool
@@ -80,6 +82,9 @@ func TrimTopic(ctx context.Context, conn *ops.Conn, q TrimRequest) (Trim, error)
 		return Trim{}, err
 	}
 	t := Trim{Topic: q.Topic, ID: topic.ID, Steps: steps, LikelyRefusal: refuseInternal(topic, "trimmed"), conn: conn, force: q.Force}
+	if conn.Secret.IsZero() && lacksOnTopic(topic, kadm.OpDelete) {
+		t.Denied = fmt.Errorf("this user lacks DELETE on topic %s: %w", q.Topic, kerr.TopicAuthorizationFailed)
+	}
 	settings := t.readSettings(ctx, conn, topic)[q.Topic] // If they cannot be read, the brokers still enforce them.
 	if settings.Values[PolicyKey] == "compact" {
 		why := trimNeedsDelete

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ const (
 	Contains Comparison = "contains"
 	Above    Comparison = "above"
 	Below    Comparison = "below"
+	AtLeast  Comparison = "at-least"
+	AtMost   Comparison = "at-most"
 	Exists   Comparison = "exists"
 )
 
@@ -37,10 +40,10 @@ type FieldFilter struct {
 
 // NewFieldFilter returns a filter for the field at `path`, whose names are separated by dots, as in "customer.city". An
 // array stands for each of its elements, unless the path has an index there, as in "items.0.price". The spellings
-// "$.items[0].price" and ".items[].price", from JSONPath and jq, work too. Above and Below need a number, an ISO 8601
+// "$.items[0].price" and ".items[].price", from JSONPath and jq, work too. The four orders need a number, an ISO 8601
 // date or a text in quotes, because "1,000" would silently be compared as text. Two times are compared as times.
 func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error) {
-	if !slices.Contains([]Comparison{Is, IsNot, Contains, Above, Below, Exists}, c) {
+	if !slices.Contains([]Comparison{Is, IsNot, Contains, Above, Below, AtLeast, AtMost, Exists}, c) {
 		return nil, fmt.Errorf("%.40q is not a way to compare a field", c)
 	}
 	f := &FieldFilter{path: brackets.Replace(path), comparison: c, text: text}
@@ -48,7 +51,7 @@ func NewFieldFilter(path string, c Comparison, text string) (*FieldFilter, error
 	if f.path == "" {
 		return nil, errors.New("name the field to compare, such as customer.city")
 	}
-	isOrder := c == Above || c == Below
+	isOrder := c == Above || c == Below || c == AtLeast || c == AtMost
 	if isOrder {
 		text = strings.TrimSpace(text)
 	}
@@ -90,9 +93,26 @@ func numberOf(text string) *big.Float {
 
 // matches reports whether a JSON document satisfies the filter. Data that is not JSON has no fields.
 func (f *FieldFilter) matches(document []byte) bool {
-	if !json.Valid(document) { // This check also limits the depth of the recursion.
-		return false
+	return json.Valid(document) && f.matchesValid(document)
+}
+
+// matchRaw is like matches, for a value without a schema id. A value that begins like JSON and does not parse may have
+// the field.
+func (f *FieldFilter) matchRaw(value []byte) match {
+	if !json.Valid(value) {
+		if start := bytes.TrimLeft(value, "\ufeff \t\r\n"); len(start) > 0 && opens(start) {
+			return maybe
+		}
+		return no
 	}
+	if f.matchesValid(value) {
+		return yes
+	}
+	return no
+}
+
+// matchesValid needs a document that has passed json.Valid, which also limits the depth of the recursion.
+func (f *FieldFilter) matchesValid(document []byte) bool {
 	w := fieldWalk{filter: f, in: document}
 	w.value(w.token(), f.path)
 	switch f.comparison {
@@ -123,7 +143,7 @@ func (f *FieldFilter) takes(token json.Token) bool {
 	case Contains:
 		_, isNumber := token.(json.Number)
 		return (isString || isNumber) && strings.Contains(text, f.text)
-	case Above, Below:
+	case Above, Below, AtLeast, AtMost:
 		if f.isString {
 			return f.accepts(strings.Compare(text, f.text))
 		}
@@ -144,6 +164,10 @@ func (f *FieldFilter) accepts(order int) bool {
 		return order > 0
 	case Below:
 		return order < 0
+	case AtLeast:
+		return order >= 0
+	case AtMost:
+		return order <= 0
 	}
 	return order == 0
 }

@@ -158,7 +158,7 @@ type match uint8
 
 const (
 	no    match = iota
-	maybe       // maybe means that the raw bytes do not match, and that they have a schema id but could not be decoded.
+	maybe       // maybe means that the raw bytes do not match, and could not be decoded with their schema or as JSON.
 	yes
 )
 
@@ -203,7 +203,7 @@ func (f *Filter) evaluateValue(raw []byte, decodeValue Lazy) match {
 	}
 	decoded := decodeValue()
 	if decoded.Outcome == decode.NoID && hasText { // A value without a schema id may be JSON as it is.
-		decoded = decode.Result{Outcome: decode.Decoded, JSON: raw}
+		return f.Field.matchRaw(raw)
 	}
 	return matchOf(decoded, func(text []byte) bool {
 		return (hasText || f.Value.isIn(text)) && (f.Field == nil || f.Field.matches(text))
