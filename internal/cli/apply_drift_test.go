@@ -198,7 +198,7 @@ func TestTopicApply_PruneKeepsRecordsAndProtectedSettings(t *testing.T) {
 	p.run(apply+" --prune --yes --check").want(t, 10).prints(t, "t: differs ("+all+")\nscratch: undeclared\n")
 	p.run(apply+" --prune --yes").want(t, 0, "t: altered", stays+")", "kept out of the archive", "--delete archive.enable")
 	p.run("topic describe t --all-configs").want(t, 0, "holdfast.removed.retention.ms")
-	p.run(apply+" --check").want(t, 10).prints(t, "t: differs (retention.ms=-1 was removed, but is in force until "+
+	p.run(apply+" --check").want(t, 10).prints(t, "t: differs (retention.ms=-1 was removed, but keeps its records until "+
 		"topic.delete.retention.ms has passed; "+stays+")\nscratch: undeclared\n")
 
 	p.run("topic apply -f "+properties(t, "{name: a.b}")+" -f "+properties(t, "{name: a_b}")).want(t, 1, "nothing was changed")
@@ -269,8 +269,8 @@ func TestTopicApply_ComparesParsedValuesAndNamesTheDelay(t *testing.T) {
 	for name, setting := range map[string]string{"a": "cleanup.policy=compact", "b": "retention.ms=-1"} {
 		p.run("topic create "+name+" -c "+setting).want(t, 0)
 		apply := "topic apply -f " + properties(t, "{name: "+name+"}")
-		p.run(apply+" --prune").want(t, 0, "a day by default", "topic alter "+name+" --set "+setting)
-		p.run(apply+" --check").want(t, 0, name+": unchanged ("+setting+" was removed, but is in force")
+		p.run(apply+" --prune").want(t, 0, "a day by default", "topic alter "+name, "--set "+setting)
+		p.run(apply+" --check").want(t, 0, name+": unchanged (", "was removed, but keeps its records")
 	}
 	p.run("topic apply -f "+properties(t, "{name: wide, replicas: 3}")).want(t, 1, "add --cap-replicas")
 }
@@ -279,7 +279,7 @@ func TestUserApply_ChecksMechanismsAndUnits(t *testing.T) {
 	t.Parallel()
 	x := newApplyRig(t)
 	x.apply("{name: ann, password: hunter, quotas: {request_percentage: 50%}}").want(t, 0)
-	export := x.run("", "user", "export").want(t, 0, "SCRAM-SHA-512").out
+	export := hf(t, "", "user", "export", "-b", x.addr, "-X", "broker.secret.file="+x.secret).want(t, 0, "SCRAM-SHA-512").out
 	x.apply(export, "--prune", "--set-passwords").want(t, 0, "user ann | unchanged")
 	x.apply(strings.Replace(export, "512", "256", 1), "--prune", "--yes").want(t, 0, "missing | password for SCRAM-SHA-256")
 	x.apply(export, "--check").want(t, 0)

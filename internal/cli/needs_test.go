@@ -83,7 +83,7 @@ func TestRefusal_OfOneNameChangesNothing(t *testing.T) {
 		at(line).want(t, 0)
 	}
 	for _, line := range []string{"acl create ANONYMOUS --allow all --topic a* --group a",
-		"acl create ANONYMOUS --allow describe --topic b* --group b", "cluster config set security.mode=enforce"} {
+		"acl create ANONYMOUS --allow describe --topic b* --group b --cluster", "cluster config set security.mode=enforce"} {
 		at(line+" -X broker.secret.file="+secret).want(t, 0)
 	}
 	for _, flag := range []string{" --dry-run", " --yes"} {

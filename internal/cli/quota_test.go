@@ -26,7 +26,7 @@ func TestQuota_LifeOfOne(t *testing.T) {
 		t.Errorf("%v: %+v", err, list)
 	}
 	q("set", "producer_byte_rate=1").want(t, 2, "--user")
-	q("set", "producer_byte_rate=fast", "--user", "ann").want(t, 2, "expected KEY=VALUE")
+	q("set", "producer_byte_rate=fast", "--user", "ann").want(t, 2, "must be a number")
 	q("set", "producer_byte_rate=1", "--user", "").want(t, 2, "--default-user")
 	q("set", "producer_byte_rate=0", "--user", "ann").want(t, 1, "has to be above 0")
 	q("set", "bytes=1", "--user", "ann").want(t, 1, "there is no quota")

@@ -68,7 +68,7 @@ not commit it. -X list shows the properties for the registry's login and TLS.
 them, and -n counts those. Keys and values are searched as bytes and, with a schema id, as JSON,
 also without --decode. A record that may match but does not decode is reported on stderr. The search
 is case-sensitive, and 0x00ff also stands for two bytes. --field takes a path such as items.0.price,
-alone if the field must exist, or with = != > < or ~ (contains) and a text.
+alone if the field must exist, or with = != > >= < <= or ~ (contains) and a text.
 
 Records of transactions are printed whether these commit or not, unless --read-committed is given.
 With it, a partition ends where its oldest open transaction begins. The marker that ends a

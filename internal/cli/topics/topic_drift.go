@@ -92,7 +92,10 @@ func isSameValue(name, first, second string) bool {
 func delayedRemovals(configs []kadm.Config) (list []string) {
 	for _, c := range configs {
 		if key, isRemoved := strings.CutPrefix(c.Key, policy.RemovedPrefix); isRemoved {
-			list = append(list, display.Clean(key+"="+c.MaybeValue())+" was removed, but is in force until "+config.DeletedKeptForKey+" has passed")
+			if value := c.MaybeValue(); value != "" { // A removed cleanup.policy=compact is in force as an empty policy.
+				key += "=" + value
+			}
+			list = append(list, display.Clean(key)+" was removed, but keeps its records until "+config.DeletedKeptForKey+" has passed")
 		}
 	}
 	return list
