@@ -201,7 +201,7 @@ func (x *exporter) noteOmissions(stop string) {
 	note(x.Deleted > 0, "%s deleted before the search got there.", units.PluralAs(x.Deleted, "offset was", "offsets were"))
 	note(x.Search.Part() != "", "The search covers only the partitions %s.", x.Search.Part())
 	if at := x.Unsearched(); at != nil {
-		note(true, "Some records with a schema id were not decoded, and may match. One is offset %d of partition %d.",
+		note(true, "Some records could not be decoded, and may match. One is offset %d of partition %d.",
 			at.Offset, at.Partition)
 	}
 }

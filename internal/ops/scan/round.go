@@ -76,7 +76,7 @@ type Page struct {
 	Unmerged []int32
 	// Deleted counts the offsets that were deleted before the scan reached them.
 	Deleted int64
-	// Unsearched is the first record that may match but could not be decoded with its schema id, or nil if there
+	// Unsearched is the first record that may match but could not be decoded, or nil if there
 	// was none.
 	Unsearched *Position
 	// Stuck is true if every partition in Left has an error, so another round would not help.
