@@ -6,8 +6,7 @@ import "github.com/spf13/cobra"
 var commandHints = map[string]string{
 	"topic config": "`holdfast topic describe NAME --all-configs` shows the settings, " +
 		"and `holdfast topic alter NAME --set KEY=VALUE` changes them",
-	"topic rename": "a rename is `holdfast topic delete OLD` and `holdfast topic undelete OLD --as NEW`; " +
-		"first read \"Rename a topic\" in docs/guide/recipes.md, because the deletion may be final",
+	"topic rename":    `no command renames a topic; follow the recipe "Rename a topic" in docs/guide/recipes.md`,
 	"holdfast status": "did you mean `holdfast cluster health`?",
 	"cluster status":  "did you mean `holdfast cluster health`?",
 	"mirror failover": "use `holdfast mirror promote LINK`; if the source is lost, add --force, " +

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -49,4 +50,25 @@ func offeredMechanisms(ctx context.Context, conn *ops.Conn) []string {
 		}
 	}
 	return nil
+}
+
+// LaxMode returns the cluster's security.mode if ACLs are not enforced. It returns "" if they are, or if the mode
+// cannot be fetched.
+func LaxMode(ctx context.Context, adm *kadm.Client) string {
+	brokers, err := adm.ListBrokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return ""
+	}
+	all, err := adm.DescribeBrokerConfigs(ctx, brokers[0].NodeID)
+	if err != nil || len(all) == 0 {
+		return ""
+	}
+	values := map[string]string{}
+	for _, c := range all[0].Configs {
+		values[c.Key] = c.MaybeValue()
+	}
+	if values[config.SecurityModeKey] == config.SecurityEnforce || values["authorizer.class.name"] != "" {
+		return ""
+	}
+	return values[config.SecurityModeKey]
 }
