@@ -371,3 +371,22 @@ func FuzzStep(f *testing.F) {
 		}
 	})
 }
+
+func TestPlain_RefusesBothPasswordsOfAUserWhoseCredentialsDiffer(t *testing.T) {
+	for _, replaced := range []credential.Mechanism{credential.SCRAMSHA256, credential.SCRAMSHA512} {
+		passwords := map[credential.Mechanism]string{credential.SCRAMSHA256: "old", credential.SCRAMSHA512: "old"}
+		u := login.Users{Cache: login.NewPasswordCache([32]byte{1})}
+		u.Credential = func(user string, m credential.Mechanism) *credential.Credential {
+			return stored(user, passwords[m], m, []byte("salt of "+passwords[m]))
+		}
+		mustStep(t, login.NewPlain(u), "\x00dan\x00old")
+		passwords[replaced] = "new"
+		for _, password := range []string{"old", "new"} {
+			_, _, err := login.NewPlain(u).Step([]byte("\x00dan\x00" + password))
+			refused, ok := errors.AsType[*login.RefusedError](err)
+			if !ok || !strings.Contains(refused.Why, "only one") || !strings.Contains(refused.ClientMessage, "Invalid username or password") {
+				t.Errorf("%v was replaced: the %s password gets %v, want a refusal that tells only the log why", replaced, password, err)
+			}
+		}
+	}
+}

@@ -2,12 +2,12 @@ package login
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
+	"slices"
 	"unicode/utf8"
 
 	"holdfast/internal/security/credential"
@@ -21,6 +21,8 @@ type PlainLogin struct {
 	finished bool
 	proved   *credential.Credential
 	matches  func(*credential.Credential, []byte) bool // matches is passwordMatches, except in tests.
+
+	matchesOnlyOne bool // matchesOnlyOne is true if the password fits one of the user's two credentials.
 }
 
 // NewPlain starts a SASL PLAIN authentication.
@@ -55,6 +57,10 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 	if err := p.users.checkPassword(name, func() bool { return p.verifyPassword(name, password) }); err != nil {
 		if refused, ok := errors.AsType[*RefusedError](err); ok {
 			refused.ClientMessage = wrongPassword
+			if p.matchesOnlyOne {
+				refused.Why = "the password matches only one of the user's two SCRAM credentials, and PLAIN needs both: " +
+					"set one password for both with `holdfast user alter`"
+			}
 		}
 		return nil, false, err
 	}
@@ -64,7 +70,8 @@ func (p *PlainLogin) Step(message []byte) (reply []byte, done bool, err error) {
 	return []byte{}, true, nil
 }
 
-// verifyPassword reports whether the password is correct for the user. Every refusal hashes the password once with each
+// verifyPassword reports whether the password is correct for the user. It must match every credential of the user, because
+// a tool may have replaced only one, and nothing says which is newer. Every refusal hashes the password once with each
 // SCRAM mechanism, so timing does not reveal which users exist, whichever mechanism they have.
 func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 	written, isWritten := p.users.Passwords[name]
@@ -74,30 +81,47 @@ func (p *PlainLogin) verifyPassword(name string, password []byte) bool {
 			return true
 		}
 	}
-	if !isWritten {
-		p.proved = cmp.Or(p.users.Credential(name, credential.SCRAMSHA256), p.users.Credential(name, credential.SCRAMSHA512))
+	var own []*credential.Credential
+	var lacking []credential.Mechanism
+	for _, m := range []credential.Mechanism{credential.SCRAMSHA256, credential.SCRAMSHA512} {
+		if c := p.users.Credential(name, m); c != nil && !isWritten {
+			own = append(own, c)
+		} else {
+			lacking = append(lacking, m)
+		}
 	}
-	if p.proved != nil && p.isPasswordOf(p.proved, password) {
+	if len(own) > 0 && p.isPasswordOf(own, password) {
+		p.proved = own[0]
 		return true
 	}
-	for _, m := range []credential.Mechanism{credential.SCRAMSHA256, credential.SCRAMSHA512} {
-		if p.proved == nil || p.proved.Mechanism != m {
-			p.matches(p.users.Decoy.credential(name, m), password)
-		}
+	for _, m := range lacking {
+		p.matches(p.users.Decoy.credential(name, m), password)
 	}
 	return false
 }
 
-// isPasswordOf checks a password against a stored credential, and caches a correct one.
-func (p *PlainLogin) isPasswordOf(c *credential.Credential, password []byte) bool {
-	if p.users.Cache == nil {
-		return p.matches(c, password)
+// isPasswordOf checks a password against all of a user's credentials, and caches a correct one.
+func (p *PlainLogin) isPasswordOf(own []*credential.Credential, password []byte) bool {
+	cache := p.users.Cache
+	if cache != nil && !slices.ContainsFunc(own, func(c *credential.Credential) bool { return !cache.Knows(c, password) }) {
+		return true
 	}
-	right := p.users.Cache.Knows(c, password) || p.matches(c, password)
-	if right {
-		p.users.Cache.Learn(c, password)
+	matched := 0
+	for _, c := range own {
+		if p.matches(c, password) {
+			matched++
+		}
 	}
-	return right
+	if matched < len(own) {
+		p.matchesOnlyOne = matched > 0
+		return false
+	}
+	if cache != nil {
+		for _, c := range own {
+			cache.Learn(c, password)
+		}
+	}
+	return true
 }
 
 // passwordMatches reports whether the SCRAM credential c was derived from the password.
