@@ -262,8 +262,8 @@ func (g *group) restartOffset(id kafka.TopicIDPartition) kafka.Offset {
 
 // reusedFromOf returns the reusedFrom mark to store with a new commit. A member's commit clears the mark. A commit
 // from outside the group may come from a tool or a mirror while a consumer with an old position has yet to commit,
-// so it clears the mark only if its connection has fetched the offset. isTruncated says whether the mark that it keeps
-// is that of a truncation.
+// so it clears the mark only if its connection has fetched the offset. Tools fetch offsets too, so in a group that has
+// had members it never clears the mark of a truncation. isTruncated says whether the mark that it keeps is of that kind.
 func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from optional, isTruncated bool) {
 	if _, known := m.logOf(e.id()); !known || r.Generation >= 0 || e.value.offset < 0 {
 		return from, false
@@ -272,8 +272,9 @@ func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from
 	isMarked := there && old.reusedFrom.isSet()
 	_, found := m.predecessor(g, e.topic, e.id())
 	isTruncated = isMarked && old.isTruncated && !found
+	awaitsMember := isTruncated && g.protocolType != ""
 	switch {
-	case !found && !isMarked, m.restarts.hasFetched(g.name, e.id(), r.Connection):
+	case !found && !isMarked, !awaitsMember && m.restarts.hasFetched(g.name, e.id(), r.Connection):
 		return from, false
 	case isMarked && e.value.offset >= old.offset:
 		return max(old.reusedFrom, some(e.value.offset)), isTruncated

@@ -85,11 +85,10 @@ func (c *copierModel) step(event string) {
 		c.isProven = false
 	case "accept": // After `loss accept`, the metadata no longer shows the truncation.
 		c.oneLog.log.IsVolatile, c.oneLog.log.OpenLossAt = false, 0
-	case "seek": // A tool sets the offset on a new connection, while the group is empty.
+	case "seek": // A tool sets the offset on the lag monitor's connection, while the group is empty.
 		if c.isExpelled {
 			q := cutCommit(c.offset)
-			c.joins++
-			q.Connection = fmt.Sprint("/tool#", c.joins)
+			q.Connection = "/here#monitor"
 			c.take(c.m.Commit(c.now, c.call(), q))
 		}
 	}
