@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
@@ -29,8 +30,9 @@ const logLevelLong = `LEVEL is debug, info, warn or error. Without it, the comma
 The level goes back by itself at the time that the command prints, or when the broker restarts.
 "reset" goes back at once. The audit log is not affected.
 
-A change needs the AlterConfigs permission on the cluster. The command fails if a broker does not
-confirm it; the other brokers have the new level then.`
+The command needs the Describe permission on the cluster, and also DescribeConfigs to show the
+level or AlterConfigs to change it. It fails if a broker does not confirm a change; the other
+brokers have the new level then.`
 
 const (
 	resetLevel = "reset"
@@ -58,7 +60,7 @@ func logLevelCommand(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Ask(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.logLevels(ctx, brokers, change) })
+			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.logLevels(ctx, adm, brokers, change) })
 		})}
 	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
 	cmd.Flags().DurationVar(&lasts, "for", protocol.LogLevelUsually,
@@ -111,17 +113,34 @@ func (a *app) chosenMembers(ctx context.Context, brokers []int32) (rows []member
 	return rows, nil
 }
 
-// askLevel sends the change to one member, or only asks for its level if `change` is nil.
-func (a *app) askLevel(ctx context.Context, id kafka.BrokerID, change *protocol.LogLevelChange) (level protocol.LogLevel, err error) {
-	if change == nil {
-		level, err = ops.Do(ctx, a.Conn.Client, levelTimeout, protocol.GetLogLevel, id)
-	} else {
-		q := *change
-		q.Broker = id
-		level, err = ops.Do(ctx, a.Conn.Client, levelTimeout, protocol.SetLogLevel, q)
+// askLevel sends the change to one member, or only asks for its level if `change` is nil. A member that is not among the
+// `listed` brokers, such as a dedicated controller, is reached through the first of them that knows the request.
+func (a *app) askLevel(ctx context.Context, id kafka.BrokerID, listed []int32, change *protocol.LogLevelChange) (
+	level protocol.LogLevel, err error,
+) {
+	tooOld := "no broker's version can pass the request on: upgrade the brokers, or restart this one with --verbose"
+	if slices.Contains(listed, int32(id)) {
+		listed, tooOld = []int32{int32(id)}, "its version cannot change the log level: upgrade it, or restart it with --verbose"
 	}
-	if errors.Is(err, ops.ErrNoSuchReport) {
-		err = errors.New("the broker that took the request is too old for it: upgrade all brokers, or restart one with --verbose")
+	var ways []kmsg.Requestor
+	for _, broker := range listed {
+		ways = append(ways, ops.Retrying(a.Conn.Client.Broker(int(broker))))
+	}
+	if len(ways) == 0 {
+		ways = append(ways, a.Conn.Client)
+	}
+	for _, to := range ways {
+		if change == nil {
+			level, err = ops.Do(ctx, to, levelTimeout, protocol.GetLogLevel, id)
+		} else {
+			q := *change
+			q.Broker = id
+			level, err = ops.Do(ctx, to, levelTimeout, protocol.SetLogLevel, q)
+		}
+		if !errors.Is(err, ops.ErrNoSuchReport) {
+			break
+		}
+		err = errors.New(tooOld)
 	}
 	// The usual advice for a timeout is about the controller, which has no part in this.
 	if errors.Is(err, kerr.RequestTimedOut) {
@@ -130,13 +149,18 @@ func (a *app) askLevel(ctx context.Context, id kafka.BrokerID, change *protocol.
 	return level, err
 }
 
-func (a *app) logLevels(ctx context.Context, brokers []int32, change *protocol.LogLevelChange) error {
+func (a *app) logLevels(ctx context.Context, adm *kadm.Client, brokers []int32, change *protocol.LogLevelChange) error {
 	rows, err := a.chosenMembers(ctx, brokers)
 	if err != nil {
 		return err
 	}
+	metadata, err := adm.BrokerMetadata(ctx)
+	if err != nil {
+		return fmt.Errorf("list the brokers: %w", err)
+	}
+	listed := metadata.Brokers.NodeIDs()
 	errs := make([]error, len(rows))
-	fanout.Each(len(rows), levelsAtOnce, func(i int) { rows[i].LogLevel, errs[i] = a.askLevel(ctx, rows[i].Broker, change) })
+	fanout.Each(len(rows), levelsAtOnce, func(i int) { rows[i].LogLevel, errs[i] = a.askLevel(ctx, rows[i].Broker, listed, change) })
 	var grid [][]any
 	var items []any
 	var failed error

@@ -82,7 +82,9 @@ func (s *Switch) State() State {
 func (s *Switch) inForce() *State {
 	t := s.temporary.Load()
 	if t != nil && !s.clock.Now().Before(t.Until) {
-		s.temporary.CompareAndSwap(t, nil)
+		if s.temporary.CompareAndSwap(t, nil) {
+			s.original.Info("the log level went back", "to", s.usual, "at", t.Until.UTC().Format(time.RFC3339))
+		}
 		return nil
 	}
 	return t
