@@ -13,10 +13,13 @@ groups:
           unless on (job) (kafka_controller_kafkacontroller_activecontrollercount == 1
           unless on (job, instance) holdfast_cluster_findings_rounds)
 
-      # A new controller needs some minutes to find again what its predecessor knew. Until then, this keeps its own last value.
+      # This keeps its own last value until a new controller's first round. For backups, tiering and mirrors it does so until the
+      # fourth, because the controller needs some minutes to find again what its predecessor knew.
       - record: job:holdfast_cluster_findings:max
         expr: max by (job, alert, code, link) (holdfast_cluster_findings)
-          or (job:holdfast_cluster_findings:max and on (job) job:holdfast_cluster_findings_rounds:max < 4)
+          or (job:holdfast_cluster_findings:max and on (job) job:holdfast_cluster_findings_rounds:max < 1)
+          or ((job:holdfast_cluster_findings:max{code=~"(attached|backup|evicted|mirror|restore|tier|upload)-.*"}
+          or job:holdfast_cluster_findings:max{link!=""}) and on (job) job:holdfast_cluster_findings_rounds:max < 4)
 
   # Records have been lost, or clients cannot work.
   - name: holdfast-critical

@@ -505,10 +505,17 @@ tests:
       - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="backup-not-begun",alert="HoldfastFinding"}', values: 1x14 stale}
       - {series: 'holdfast_cluster_findings{job="holdfast",instance="b",code="backup-not-begun",alert="HoldfastFinding"}', values: _x22 1x7 stale}
       - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="restore-stopped",alert="HoldfastFinding"}', values: 1x14 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="access-settings-differ",alert="HoldfastFinding"}', values: 1x14 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="a",code="stale-dns",alert="HoldfastFinding"}', values: 1x14 stale}
+      - {series: 'holdfast_cluster_findings{job="holdfast",instance="b",code="stale-dns",alert="HoldfastFinding"}', values: _x20 1x9 stale}
     promql_expr_test:
       - eval_time: 40m
         expr: sum by (code) (count_over_time(ALERTS{alertstate="firing"}[1h]))
-        exp_samples: [{labels: '{code="backup-not-begun"}', value: 20}, {labels: '{code="restore-stopped"}', value: 13}]
+        exp_samples:
+          - {labels: '{code="backup-not-begun"}', value: 20}
+          - {labels: '{code="restore-stopped"}', value: 13}
+          - {labels: '{code="access-settings-differ"}', value: 10}
+          - {labels: '{code="stale-dns"}', value: 20}
 
   - name: findings that are stale or not scraped are unknown, unless the controller is of 0.8.0
     interval: 1m
