@@ -41,3 +41,11 @@ func TestDeletedTopicInUse_IsShownUntilItIsBackOrAccepted(t *testing.T) {
 		t.Error("health warns after the acceptance")
 	}
 }
+
+func TestTopic_RefusesTwoValuesOfOneSetting(t *testing.T) {
+	t.Parallel()
+	at, _, _ := keepingBroker(t)
+	for _, command := range []string{"topic alter orders", "topic create other"} {
+		at(command+" --set retention.ms=9d --set retention.ms=10d").want(t, 2, "retention.ms is set twice")
+	}
+}

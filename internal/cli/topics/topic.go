@@ -103,6 +103,9 @@ func settingFlags(list []string) (map[string]*string, error) {
 		if err != nil {
 			return nil, err
 		}
+		if earlier := settings[key]; earlier != nil && *earlier != value {
+			return nil, failure.Usagef("%s is set twice, to different values; give only one", display.Clean(key))
+		}
 		settings[key] = &value
 	}
 	return settings, nil

@@ -72,6 +72,9 @@ func (a *App) topicAlterCommand() *cobra.Command {
 }
 
 func (o TopicAlter) Changes() ([]kadm.AlterConfig, error) {
+	if _, err := settingFlags(o.Set); err != nil { // Only the whole list shows a key that is set twice.
+		return nil, err
+	}
 	var changes []kadm.AlterConfig
 	for _, group := range []struct {
 		op   kadm.IncrementalOp
@@ -100,8 +103,7 @@ func (o TopicAlter) Changes() ([]kadm.AlterConfig, error) {
 	return changes, nil
 }
 
-// alterAlso adds a change. Of those of one setting the last one counts, as in a file, but
-// what is put on a list or taken off it adds up.
+// alterAlso adds a change. A repeated --set counts once, and what is put on a list or taken off it adds up.
 func alterAlso(changes []kadm.AlterConfig, c kadm.AlterConfig) []kadm.AlterConfig {
 	at := slices.IndexFunc(changes, func(x kadm.AlterConfig) bool { return x.Name == c.Name && x.Op == c.Op })
 	if at < 0 {
