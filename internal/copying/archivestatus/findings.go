@@ -17,8 +17,9 @@ const repairs = "The cluster that owns the archive uploads the records again if 
 
 var fixes = map[objects.Cause]string{
 	objects.NoSettings: "For backups, give every broker and controller the same archive.url with its keys, and restart them one by one.",
-	objects.NoStore: "Mount or create the directory, or create the bucket or container, and check that archive.url is the same " +
-		"store on every broker. `holdfast archive check` tries it.",
+	objects.NoStore: "Check that the directory, bucket or container exists, and that archive.url is the same store on every broker. " +
+		"If it has lost the archive, mount it or put the objects back, or begin anew with `holdfast archive init --beside`. " +
+		"`holdfast archive check` tries it.",
 	objects.NoMarker: "Run `holdfast archive init` on the archive's owner, and stop whatever deletes in the store, such as a " +
 		"lifecycle rule. Restores need no marker.",
 	objects.Denied:      "Correct the keys, or let the brokers put, get, list and delete there. `holdfast archive check` tries it.",
@@ -109,8 +110,8 @@ func pointFindings(s archivecall.Status) (all []finding.Finding) {
 	}
 	w := s.Watch
 	if w == nil {
-		return append(all, finding.BackupUnanswered.With(finding.Finding{Text: "the controller has not said how the points are",
-			Fix: "Ask again."}))
+		return append(all, finding.BackupUnanswered.With(finding.Finding{Text: "no controller has reported on the restore points",
+			Fix: "If no controller is active, start a majority of the controllers. Otherwise, ask again."}))
 	}
 	if s.Lacking > 0 {
 		text := "the newest restore point lacks the offsets of some groups, or records of " + units.Plural(s.Lacking, "partition")
