@@ -24,7 +24,7 @@ func TestGroup_AStreamsGroupIsAnOrdinaryGroup(t *testing.T) {
 		}
 	}
 	c.run("group describe words").want(t, 0, "streams (KIP-1071)", "2 records", "thread-1", "orders:0,1 words-repartition:0,1")
-	c.run("group describe waiting").want(t, 0, "NotReady")
+	c.run("group describe waiting").want(t, 0, "NotReady", "Its members are told: ")
 	c.run("group seek words --to start --execute").want(t, 1, "1 member", "Stop its consumers first")
 	c.run("group delete words --yes").want(t, 1, "member")
 

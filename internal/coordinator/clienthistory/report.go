@@ -26,6 +26,8 @@ type Report struct {
 	Access   Access                        `json:"access,omitzero"`
 	// DeletedTopics lists the deleted topics that the group has offsets in or subscribes to.
 	DeletedTopics []DeletedTopic `json:"deleted_topics,omitempty"`
+	// NotReady is the status that the members of a streams group get while a topic is missing or does not fit.
+	NotReady string `json:"not_ready,omitempty"`
 }
 
 // DeletedTopic is a topic of a group that was deleted, and can still be undeleted.

@@ -39,3 +39,11 @@ func (o *operation) noteReset(g *group) {
 		d.end()
 	}
 }
+
+// WhyNotReady returns the status of a streams group that is not ready, and the topics that it may name.
+func (m *Machine) WhyNotReady(name string) (detail string, topics []string) {
+	if g := m.groups[name]; g != nil && g.consumer != nil {
+		return g.consumer.WhyNotReady()
+	}
+	return "", nil
+}

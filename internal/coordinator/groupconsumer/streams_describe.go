@@ -150,3 +150,11 @@ func (x *streams) partitionsAt(endpoint wire.Endpoint, tasks groupassignor.Tasks
 	}
 	return entry
 }
+
+// WhyNotReady returns the status that the members get in the state NotReady, and the topics that it may name.
+func (g *Group) WhyNotReady() (detail string, topics []string) {
+	if g.State() != NotReady {
+		return "", nil
+	}
+	return g.streams.resolution.Detail, g.streams.topology.Topics()
+}

@@ -127,6 +127,8 @@ type Described struct {
 	Topics  []string
 	// Deleted is the set of deleted topics in which the group has offsets.
 	Deleted map[kafka.TopicID]bool
+	// Topology has the topics that History.NotReady may name.
+	Topology []string
 }
 
 // DescribeHistory works like DescribeMissed, and adds the group's history. The ticket's value is a Described.
@@ -134,7 +136,8 @@ func (c *Coordinator) DescribeHistory(w *purgatory.Waiter, version int16, name s
 	return coordruntime.Read(c.shardOf(name), w, func(m *groups) group.Read[Described] {
 		read := m.DescribeMissed(version, name)
 		senders, topics := m.Senders(name)
-		described := Described{read.Value, m.Report(m.moment.Now, name), senders, topics, m.DeletedTopicsOf(name)}
+		described := Described{read.Value, m.Report(m.moment.Now, name), senders, topics, m.DeletedTopicsOf(name), nil}
+		described.History.NotReady, described.Topology = m.WhyNotReady(name)
 		return group.Read[Described]{After: read.After, Value: described}
 	})
 }

@@ -77,15 +77,17 @@ func refusedClients(ctx context.Context, a *ops.Conn) []finding.Finding {
 func missingTopicFindings(all []drop.MissingTopic) (list []finding.Finding) {
 	missing, more := dropadvice.MissingTopics(all)
 	for _, m := range missing {
-		advice := "Correct the name in the client, or create the topic."
+		advice, commands := "Correct the name in the client, or create the topic.", []string{m.CreateCommand}
+		if m.Reset != "" {
+			advice, commands = m.Reset+".", nil
+		}
 		if m.IsKept {
 			advice = "If the deletion was a mistake, undelete the topic with its records and offsets."
 		}
 		for _, further := range m.FurtherAdvice() {
 			advice += " " + further + "."
 		}
-		list = append(list, finding.MissingTopic.With(finding.Finding{Text: m.What, Why: m.Why, Fix: advice,
-			Commands: []string{m.CreateCommand}}))
+		list = append(list, finding.MissingTopic.With(finding.Finding{Text: m.What, Why: m.Why, Fix: advice, Commands: commands}))
 	}
 	if more > 0 {
 		list = append(list, finding.MissingTopic.With(finding.Finding{

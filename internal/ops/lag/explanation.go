@@ -123,6 +123,10 @@ func (g *Group) ExplainCause(c Cause) Explanation {
 		x.explainRefusedConsumer(c)
 	case NotReady:
 		x.Summary = "The streams group cannot process all its input"
+		if g.History != nil && g.History.NotReady != "" {
+			x.Evidence = append(x.Evidence, "Its members are told: "+display.Clean(g.History.NotReady))
+			x.Remedy = "Correct that, and restart the instances that have stopped."
+		}
 	case DuplicateInstance, RefusedJoin:
 		x.explainRefusal(g, c)
 	case PollTimeout:

@@ -43,7 +43,8 @@ func (p PartitionLag) isMoving() bool {
 // If a group has recently lost its last member, its offsets were probably moved by that member, or by a reset since.
 func (g *Group) hasOutsideReader(p PartitionLag) bool {
 	recently := time.Duration(p.UnchangedMs)*time.Millisecond + longestCommitInterval
-	return p.isMoving() && (len(g.Members) > 0 || g.departuresWithin(recently) == 0)
+	hadMembers := g.departuresWithin(recently) > 0 || len(g.eventsWithin(recently, clienthistory.Removed)) > 0
+	return p.isMoving() && (len(g.Members) > 0 || !hadMembers)
 }
 
 // isArrivalUnknown reports whether the next record may be older than all of the coordinator's samples, as after a change

@@ -44,6 +44,8 @@ type Conn struct {
 	// Number rises with every connection that the broker accepts, from 1. 0: nobody counts.
 	Number   uint64
 	Listener string // name of the listener it came in through
+	// Opened is when the broker accepted the connection, or zero if that is unknown.
+	Opened time.Time
 	// Console: a console speaks for a browser on it (console_users.go).
 	Console bool
 	// Login: a client has to log in before it may ask for anything but how.

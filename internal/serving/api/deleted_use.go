@@ -32,8 +32,15 @@ func (a *API) noteDeletedTopics(r *Request, q *wire.MetadataRequest) {
 			name = t.PlainName()
 		}
 		t := deletedsvc.Unasked(image, name)
-		if t != nil && (a.sees(r.Conn, wire.KeyProduce, "Topics", name) || a.sees(r.Conn, wire.KeyFetch, "Topics", name)) {
-			who := r.sender().writer
+		if t == nil || !a.sees(r.Conn, wire.KeyProduce, "Topics", name) && !a.sees(r.Conn, wire.KeyFetch, "Topics", name) {
+			continue
+		}
+		who := r.sender().writer
+		who.Topic = name
+		// Kafka's reset tool deletes the internal topics of a stopped application, which asks for them at its next start and then
+		// has them created. An application that ran through the deletion has older connections.
+		startsAfresh := who.IsStreamsInternal() && r.Conn.Opened.UnixMilli() > int64(t.Deleted.At)
+		if !startsAfresh || a.autoCreates(q, r.Header.Version) {
 			a.o.Deleted.NoteRequest(t, who.User, who.ClientID)
 		}
 	}

@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"slices"
 
 	"holdfast/internal/coordinator/clienthistory"
 	"holdfast/internal/coordinator/groupsvc"
@@ -23,6 +24,9 @@ func (a *API) withHistory(c *Conn, d groupsvc.Described) wire.DescribeGroupsResp
 	}
 	d.History.Access = a.accessOf(c, d)
 	d.History.DeletedTopics = a.deletedTopicsOf(c, d)
+	if slices.ContainsFunc(d.Topology, func(topic string) bool { return !a.sees(c, wire.KeyOffsetFetch, "Topics", topic) }) {
+		d.History.NotReady = ""
+	}
 	d.Group.History, _ = json.Marshal(d.History) // strings and finite numbers cannot fail
 	return d.Group
 }

@@ -38,6 +38,9 @@ func producerWarnings(r drop.Report, err error) (reasons []finding.Finding) {
 	missing, more := dropadvice.MissingTopics(r.MissingTopics)
 	for _, m := range missing {
 		text := "missing topic: " + m.What + ". Correct the name in the client, or run `" + m.CreateCommand + "`"
+		if m.Reset != "" {
+			text = "missing topic: " + m.What + ". " + m.Reset
+		}
 		for _, further := range m.FurtherAdvice() {
 			text += ". " + further
 		}

@@ -132,3 +132,12 @@ func mergeMissingTopics(all []MissingTopic, accepted map[Writer]bool) (merged []
 	}
 	return merged
 }
+
+// IsStreamsInternal reports whether the names show a client of Kafka Streams and one of its internal topics. With the classic
+// protocol, a broker has no other evidence.
+func (w Writer) IsStreamsInternal() bool {
+	suffixes := []string{"-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"}
+	isInternal := slices.ContainsFunc(suffixes, func(s string) bool { return strings.HasSuffix(w.Topic, s) })
+	isJoin := strings.Contains(w.Topic, "-KTABLE-FK-JOIN-SUBSCRIPTION-")
+	return (isInternal || isJoin) && (strings.Contains(w.ClientID, "-StreamThread-") || strings.HasSuffix(w.ClientID, "-admin"))
+}

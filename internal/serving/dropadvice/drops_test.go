@@ -177,3 +177,11 @@ func TestMissingTopics_NoAutomaticCreationWhileAKeptTopicIsAskedFor(t *testing.T
 		t.Errorf("the advice %q would block the undeletion of pay", both[0].Alternative)
 	}
 }
+
+func TestMissingTopics_LeavesAnInternalTopicToKafkaStreams(t *testing.T) {
+	who := drop.Writer{Topic: "pur-r-repartition", ClientID: "pur-1-StreamThread-1-producer"}
+	got, _ := dropadvice.MissingTopics([]drop.MissingTopic{{Writer: who, ExpectsCreation: true}})
+	if w := got[0]; w.CreateCommand != "" || w.Alternative != "" || !strings.Contains(w.Reset, "kafka-streams-application-reset") {
+		t.Errorf("the advice = %+v, want a reset and no creation", w)
+	}
+}

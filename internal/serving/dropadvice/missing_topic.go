@@ -22,6 +22,9 @@ type MissingTopic struct {
 	// CreateCommand makes the topic exist. It undeletes the topic if IsKept, because a new topic would block that.
 	CreateCommand string
 	IsKept        bool
+	// Reset replaces CreateCommand for an internal topic of Kafka Streams, because only the application knows its partitions
+	// and settings. It is a sentence without its final period.
+	Reset string
 	// Retired says how to end the warning if the topic is not needed, as a sentence without its final period.
 	Retired string
 	// Alternative is the other fix, as a sentence without its final period. It is empty if no client asks the brokers to
@@ -82,7 +85,11 @@ func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
 	}
 	w.Retired = "If the topic is no longer needed, `" + shell.Holdfast("producer accept").With("--topic", topic).String() +
 		"` ends this warning"
-	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation && !c.IsDenied }) {
+	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.IsStreamsInternal() }) {
+		w.CreateCommand = ""
+		w.Reset = "Kafka Streams must create this internal topic itself. If it was deleted, stop all instances, and run " +
+			"kafka-streams-application-reset with --input-topics; otherwise see the application's log"
+	} else if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation && !c.IsDenied }) {
 		w.Alternative = "To create topics on demand, as Kafka does by default, run " +
 			"`holdfast cluster config set auto.create.topics.enable=true`; if ACLs are enforced, the user also needs the CREATE permission"
 	}

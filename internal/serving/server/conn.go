@@ -141,7 +141,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 	c.sequence.wake = make(chan struct{}, 1)
 	c.acceptedAt = s.ticks.Now()
 	c.lastFrame.Store(c.acceptedAt)
-	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous,
+	c.api = api.Conn{Listener: listener.Name, Login: listener.Login, Principal: kafka.Anonymous, Opened: s.o.Clock.Now(),
 		Client: nc.RemoteAddr().String(), Local: nc.LocalAddr().String(), Wake: c.poke, Gone: c.gone, Quiet: c.isQuiet}
 	if listener.guest.Principal != "" {
 		c.api.Principal, c.api.Console = listener.guest.Principal, true

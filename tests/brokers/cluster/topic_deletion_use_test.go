@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/serving/drop"
@@ -74,5 +75,37 @@ func TestDeletedInUse_NeedsActivityAndARequestAndLastsUntilAccepted(t *testing.T
 		f.Must(err)
 		ask(f.Client(), "written")
 		wantInUse(f, "after an acceptance and another request", "committed")
+	})
+}
+
+func TestDeletedInUse_SparesAStreamsApplicationThatStartsAfterAReset(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		f := brokertest.New(t, brokertest.Options{Brokers: 1, Seed: 3613})
+		f.StartAll()
+		c := f.Client(kgo.ClientID("holdfast"))
+		autoCreation := []kadm.AlterConfig{{Name: "auto.create.topics.enable", Value: new("true")}}
+		_, err := kadm.NewClient(c).AlterBrokerConfigs(t.Context(), autoCreation)
+		f.Must(err)
+		ask := func(c *kgo.Client, name string, mayCreate bool) {
+			q := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}, AllowAutoTopicCreation: mayCreate}
+			_, err := q.RequestWith(t.Context(), c.SeedBrokers()[0])
+			f.Must(err)
+		}
+		thread := kgo.ClientID("app-1-StreamThread-1-consumer")
+		running := f.Client(thread)
+		for _, name := range []string{"foreign-changelog", "input", "replaced-changelog", "reset-repartition", "running-repartition"} {
+			f.CreateTopic(c, name, 1, 1)
+			f.Produce(c, name, 0, 0, 1)
+			ask(running, name, false)
+			brokertest.SoftDelete(t, c, name)
+		}
+		<-time.After(time.Second)
+		ask(running, "running-repartition", false)
+		ask(f.Client(), "foreign-changelog", false)
+		started := f.Client(thread)
+		ask(started, "input", false)
+		ask(started, "replaced-changelog", true)
+		ask(started, "reset-repartition", false)
+		wantInUse(f, "after the start", "foreign-changelog", "input", "replaced-changelog", "running-repartition")
 	})
 }
