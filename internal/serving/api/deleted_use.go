@@ -49,6 +49,9 @@ func (a *API) noteDeletedTopics(r *Request, q *wire.MetadataRequest) {
 // deletedTopicsOf returns those of a group's deleted topics that the client may see.
 func (a *API) deletedTopicsOf(c *Conn, d groupsvc.Described) (list []clienthistory.DeletedTopic) {
 	image := a.o.Quorum.Image()
+	if image.DeletedTotals().Topics == 0 {
+		return nil
+	}
 	var topics []*meta.Topic
 	for id := range d.Deleted {
 		if t := image.TopicByID(id); t != nil && t.Deleted != nil {
