@@ -224,10 +224,14 @@ func TestArguments_AnImpossibleLastOneChangesNothing(t *testing.T) {
 	var withoutDryRun []string
 	before := s.state()
 	for _, c := range badEndings {
+		want := 0
+		if strings.HasPrefix(c.valid, "topic erase") { // Its dry run reports that the key is still there.
+			want = command.ExitBad
+		}
 		if commandOf(t, root, c.valid).Flags().Lookup("dry-run") == nil {
 			withoutDryRun = append(withoutDryRun, c.valid)
-		} else if r := s.try(strings.Replace(c.valid, " --yes", "", 1) + " --dry-run"); r.code != 0 {
-			t.Errorf("%s: the dry run of the valid part has status %d, want 0\n%s%s", c.valid, r.code, r.out, r.err)
+		} else if r := s.try(strings.Replace(c.valid, " --yes", "", 1) + " --dry-run"); r.code != want {
+			t.Errorf("%s: the dry run of the valid part has status %d, want %d\n%s%s", c.valid, r.code, want, r.out, r.err)
 		}
 		line := c.valid + c.ending
 		if r := s.try(line); r.code == 0 || !strings.Contains(r.out+r.err, c.says) {
