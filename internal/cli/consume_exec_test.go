@@ -66,9 +66,8 @@ func jobsAreData(q queue) {
 }
 
 // `consume --exec` must not prefetch while it holds a record. Prefetching happens only in a narrow race, so the
-// test uses a large backlog.
+// test uses a large backlog. It runs alone, because its 900 processes take minutes beside the other tests.
 func TestExec_FetchesNothingAhead(t *testing.T) {
-	t.Parallel()
 	cluster, addr := fake(t, "ahead")
 	q := queue{t, addr, "ahead"}
 	hf(t, strings.Repeat("j\n", 1000), q.args("produce", q.name, "-p", "0")...).want(t, 0)

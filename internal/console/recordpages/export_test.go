@@ -108,7 +108,7 @@ func TestExportAndCopy_KeepEveryByte_OrSayWhatIsMissing(t *testing.T) {
 	}
 	// The first record has a schema id that the registry lacks, so a field filter cannot rule that record out.
 	if name, _, trailer := exported(t, b, "/topics/copies/records/download?field=a&with=1"); name != "copies-incomplete.jsonl" ||
-		!strings.Contains(fmt.Sprint(trailer), "not decoded") {
+		!strings.Contains(fmt.Sprint(trailer), "could not be decoded") {
 		t.Errorf("%s ends with %v", name, trailer)
 	}
 }
