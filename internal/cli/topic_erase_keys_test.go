@@ -4,6 +4,7 @@ package cli_test
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -45,6 +46,8 @@ func TestTopicErase_Keys(t *testing.T) {
 	b.run("bob=6\n", produce+"1").want(t, 0)
 	await(t, "nothing is left", func() bool { return b.run(keys, erase+cutOff).code == 0 })
 	b.run(keys, erase+cutOff).want(t, 0, "Nothing is left of 1 key in people: ann.", "cannot see").without(t, "archives", "bucket")
+	b.run("", "topic erase people --key mistyped"+cutOff).want(t, 0, "cannot tell whether such a key ever existed")
+	b.run("", "topic erase people --check"+cutOff).want(t, 0, "This run erased no key")
 	b.run(keys, erase+"-O json"+cutOff).want(t, 0, `"nothing-left"`, `"ann"`, `"checked_at_ms"`)
 
 	b.run("ann=7\n", produce+"0").want(t, 0)
@@ -53,7 +56,7 @@ func TestTopicErase_Keys(t *testing.T) {
 	b.run("", `consume people -o :end -p 1 -f %k=%v\n`).want(t, 0).prints(t, "Ann=4\nbob=6\n")
 
 	b.run(" cy=8\n", produce+"0").want(t, 0)
-	b.run("", "topic erase people --key cy"+cutOff).want(t, 11, "The key ' cy' at offset", "is not erased", "people --key ' cy' -b", cutOff)
+	b.run("", "topic erase people --key cy"+cutOff).want(t, 11, "The key ' cy' at offset", "is not erased", "--key ' cy' -b", cutOff)
 	b.run("", "topic erase __consumer_offsets --key ann").want(t, 1, "the brokers' own state")
 	b.run("", "topic erase nothing --key ann").want(t, 1, "no topic is called nothing")
 	b.run("", "topic erase people --key=").want(t, 2, "--key is empty")
@@ -95,11 +98,53 @@ func TestTopicErase_KeysOfOtherTypesAndFieldNames(t *testing.T) {
 	chosen := printed(t, refused, "--key-type:\n ")
 	b.run("", chosen).want(t, 2, `'{"cid":"7"}' of type Customer`, "answer no", "SCHEMA ID").without(t, "Order")
 	first := b.run("", chosen+" --yes").want(t, 11, "Wrote 1 tombstone.", "--cut-off")
-	b.run("", printed(t, first, "erase them with")+" --yes").want(t, 10, "Wrote 1 tombstone.")
+	awaitGone(t, b, chosen)
+	second := b.run("", printed(t, first, "erase them with")+" --yes").want(t, 10, "Wrote 1 tombstone.")
+	second.without(t, "--missing-ok")
 	write("customer", "Customer", `"name":"id"`, "8")
-	await(t, "nothing is left", func() bool { return b.run("", printed(t, first, "Continue with")).code == 0 })
+	await(t, "nothing is left", func() bool { return b.run("", printed(t, second, "Continue with")).code == 0 })
+	b.run("", printed(t, second, "Continue with")).want(t, 0, "Nothing is left of 2 keys")
 	b.run("", `consume people -o :end -p 0 -f %v;`).want(t, 0, "order7;", "customer8;").without(t, "customer7")
 	b.run("", `topic erase people --decode --key {"id":"8"`+cutOffFlag(t, first)).want(t, 1, "is not JSON").without(t, "--cut-off")
+}
+
+// awaitGone compacts the tombstones of partition 0 away, until a first run does not find its key.
+func awaitGone(t *testing.T, b txnBroker, erase string) {
+	t.Helper()
+	b.run("other=1\n", `produce people -p 0 -f %k=%v\n`).want(t, 0)
+	await(t, "the key has gone", func() bool {
+		b.run("", "topic compact people")
+		return strings.Contains(b.run("", erase+" --check").out, "Not found")
+	})
+}
+
+func TestTopicErase_TheCommandToRepeatOutlastsTheKey(t *testing.T) {
+	t.Parallel()
+	b := startForKeys(t)
+	b.run("\x01\x02=1\nann=2\n", `produce people -p 0 -f %k=%v\n`).want(t, 0)
+	const erase = "topic erase people --decode --key ann"
+	first := b.run("", erase+" --yes").want(t, 11, "Wrote 1 tombstone.", "1 key was not compared")
+	awaitGone(t, b, erase)
+	b.run("", printed(t, first, "Continue with")).want(t, 11, "1 key was not compared", "--missing-ok").without(t, "Not found")
+}
+
+func TestTopicErase_TheTitleIsTheTypeOfAJSONSchema(t *testing.T) {
+	t.Parallel()
+	b := startForKeys(t)
+	for _, title := range []string{"Customer", "Supplier"} {
+		text := `{"title":"` + title + `","type":"object","properties":{"id":{"type":"string"}}}`
+		var schema struct{ ID uint32 }
+		answer := schemaAt(t, b.address)(text, "register "+title+" - --type json -O json").want(t, 0)
+		if err := json.Unmarshal([]byte(answer.out), &schema); err != nil {
+			t.Fatal(err)
+		}
+		b.run(fmt.Sprintf(`{"key_base64":%q,"value":%q}`, base64.StdEncoding.EncodeToString(behindID(schema.ID, `{"id":"c1"}`)), title),
+			"produce people -p 0 -f jsonl").want(t, 0)
+	}
+	const erase = `topic erase people --yes --decode --key {"id":"c1"}`
+	b.run("", erase).want(t, 1, "--key-type Customer", "--key-type Supplier").without(t, "Wrote")
+	b.run("", erase+" --key-type Customer").want(t, 10, "Wrote 1 tombstone.")
+	b.run("", `consume people -o :end -p 0 -f %v;`).want(t, 0, "Supplier;").without(t, "Customer")
 }
 
 func TestTopicErase_TheRemedyReplacesAStaleReplica(t *testing.T) {

@@ -36,7 +36,7 @@ continue. A run with --cut-off writes no tombstone, so a value that was written 
 topic that is not compacted, it only names the trims that would delete the key.
 
 The first run changes nothing if it finds a key nowhere, or if the keys belong to several Avro
-records or Protobuf messages. Choose among these with --key-type.
+records, Protobuf messages or JSON Schema titles. Choose among these with --key-type.
 
 Without --key, first delete the records: with tombstones, "topic trim" or "topic purge". No key or
 value is searched then.
@@ -55,6 +55,7 @@ type topicErase struct {
 	cutOff, keyFile      string
 	keys, hexKeys, types []string
 	check, decodes, yes  bool
+	allowsMissing        bool
 }
 
 func (a *App) topicEraseCommand() *cobra.Command {
@@ -67,10 +68,11 @@ func (a *App) topicEraseCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringArrayVar(&o.keys, "key", nil, "erase the records with exactly this key; may be repeated")
 	f.StringArrayVar(&o.hexKeys, "key-hex", nil, "like --key, for a binary key such as a long, in hex")
-	f.StringArrayVar(&o.types, "key-type", nil, "with --decode, only keys of this Avro record or Protobuf message; may be repeated")
+	f.StringArrayVar(&o.types, "key-type", nil, "with --decode, only keys of this record, message or JSON Schema title; may be repeated")
 	f.StringVar(&o.keyFile, "keys-file", "", "a text file with one key on each line, or - for stdin")
 	f.BoolVar(&o.decodes, "decode", false, "compare keys that have a schema id as JSON, as consume --decode prints them")
 	f.StringVar(&o.cutOff, "cut-off", "", "cover what was deleted before this time, which the first run prints (default: now)")
+	f.BoolVar(&o.allowsMissing, "missing-ok", false, "go on if a key is found nowhere, because an earlier run has erased it")
 	f.BoolVar(&o.check, "check", false, "list what is left, but change nothing")
 	f.BoolVar(&o.check, "dry-run", false, "the same as --check")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -80,7 +82,7 @@ func (a *App) topicEraseCommand() *cobra.Command {
 }
 
 func (o *topicErase) run(cmd *cobra.Command, topic string) (err error) {
-	q := eraser.Request{Call: erasure.Call{Topic: topic, Step: erasure.Finish}, Types: o.types}
+	q := eraser.Request{Call: erasure.Call{Topic: topic, Step: erasure.Finish}, Types: o.types, AllowsMissing: o.allowsMissing}
 	if len(o.types) > 0 && !o.decodes {
 		return failure.Usagef("--key-type needs --decode")
 	}
@@ -94,7 +96,7 @@ func (o *topicErase) run(cmd *cobra.Command, topic string) (err error) {
 	if o.check {
 		q.Step = erasure.Check
 	}
-	if slices.ContainsFunc([]string{"key", "key-hex", "keys-file", "decode"}, cmd.Flags().Changed) {
+	if slices.ContainsFunc([]string{"key", "key-hex", "keys-file", "decode", "missing-ok"}, cmd.Flags().Changed) {
 		q.Keys, err = o.allKeys()
 		if err != nil {
 			return err
@@ -293,6 +295,9 @@ func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Res
 		p.Line("Nothing is left of %s%s in %s: %s.", units.Plural(len(names), "key"), ofTypes(q.Types...), q.Topic, display.SomeNames(names))
 		p.Line("At %s, no record had such a key, and no copy remained of those that were deleted before %s.",
 			erasure.FormatCutOff(r.CheckedAt), erasure.FormatCutOff(r.CutOff))
+		if q.CutOff != 0 || q.AllowsMissing {
+			p.Line("This run cannot tell whether such a key ever existed.")
+		}
 		writeNotSeen(p, r.Report)
 		return
 	case eraser.NotFound, eraser.SeveralTypes:
@@ -347,8 +352,11 @@ func (o *topicErase) writeSimilarAdvice(p *connect.Page, r eraser.Result) {
 		return
 	}
 	writeSimilar(p, r.Similar)
-	erase := o.withDecoding(withSimilar(shell.Holdfast("topic erase", r.Topic), r.Similar))
-	p.Line("If the similar keys must go, erase them with `%s`.", erase)
+	erase := o.anew(r)
+	if len(r.Missing) > 0 {
+		erase = o.withDecoding(shell.Holdfast("topic erase", r.Topic))
+	}
+	p.Line("If the similar keys must go, erase them with `%s`, and continue as that run says.", withSimilar(erase, r.Similar))
 	types := r.Found.Types()
 	isOfOtherType := func(k eraser.Similar) bool { return k.Type != "" && !slices.Contains(types, k.Type) }
 	if len(o.types) == 0 && slices.ContainsFunc(r.Similar, isOfOtherType) {
@@ -358,7 +366,10 @@ func (o *topicErase) writeSimilarAdvice(p *connect.Page, r eraser.Result) {
 
 // writeNext prints the command with which to continue.
 func (o *topicErase) writeNext(p *connect.Page, r eraser.Result) {
-	next := o.again(r.Topic)
+	next := o.anew(r)
+	if r.CutOff != 0 {
+		next = o.withKeys(r.Topic)
+	}
 	if r.NeedsDecoder {
 		next = next.With("--decode")
 	}
@@ -378,7 +389,7 @@ func (o *topicErase) writeAdvice(p *connect.Page, q eraser.Request, r eraser.Res
 		isLive := func(h *eraser.Hit) bool { return !h.IsDeleted }
 		if r.CutOff != 0 && slices.ContainsFunc(r.Hits, isLive) {
 			p.Line("A key that does not end with a tombstone was written again, and gets none with this cut-off. `%s` erases it too.",
-				o.again(q.Topic))
+				o.anew(r))
 		}
 		return
 	}
@@ -395,8 +406,24 @@ func (o *topicErase) writeAdvice(p *connect.Page, q eraser.Request, r eraser.Res
 	}
 }
 
+// anew returns a first run with the same keys. Unless this run has refused them or only looked, they may be gone by then.
+func (o *topicErase) anew(r eraser.Result) shell.Command {
+	if r.Verdict == eraser.NotFound || r.Verdict == eraser.SeveralTypes || o.check && o.cutOff == "" {
+		return o.again(r.Topic)
+	}
+	return o.withKeys(r.Topic).With("--missing-ok")
+}
+
 // again returns this command without its cut-off and --check.
 func (o *topicErase) again(topic string) shell.Command {
+	if o.allowsMissing {
+		return o.withKeys(topic).With("--missing-ok")
+	}
+	return o.withKeys(topic)
+}
+
+// withKeys returns the command with only the flags that select the keys.
+func (o *topicErase) withKeys(topic string) shell.Command {
 	c := shell.Holdfast("topic erase", topic)
 	for _, key := range o.keys {
 		c = c.With("--key", key)
@@ -436,7 +463,7 @@ func writeErasure(p *connect.Page, r erasure.Report) {
 		for _, text := range r.Notes {
 			p.Line("%s", text)
 		}
-		p.Line("No key was searched, so consumers may still get a value that its tombstone has missed. --key checks that.")
+		p.Line("This run erased no key, and searched for none. Consumers may still get the one that you mean: --key checks that.")
 		writeNotSeen(p, r)
 		return
 	}

@@ -134,6 +134,7 @@ func (r *Reader) find(ctx context.Context, p part, id schemalookup.ID) (v lookup
 func (r *Reader) withoutRegistry(f frame) Result {
 	if text := bytes.TrimLeft(f.payload, " \t\r\n"); len(text) > 0 && (text[0] == '{' || text[0] == '[') {
 		if result := r.write(jsonSchema{}, f); result.Cause != Malformed {
+			result.LacksSchema = true
 			return result
 		}
 	}
@@ -147,6 +148,9 @@ func errNoRegistry(id schemalookup.ID) error {
 func (r *Reader) write(s schema, f frame) Result {
 	r.out.Reset()
 	result := Result{ID: f.id, Format: s.format(), Message: s.write(r.out, f), LongsAsStrings: r.out.LongsAsStrings}
+	if s, isJSON := s.(jsonSchema); isJSON {
+		result.Title = s.title
+	}
 	text, err := r.out.Finish()
 	switch {
 	case errors.Is(err, jsonout.ErrLimit):

@@ -43,6 +43,7 @@ type Result struct {
 	ID      schemalookup.ID // ID is the schema id, or the zero value if the data has none.
 	Format  Format          // Format is empty if the schema is unknown.
 	Message string          // Message is the full name of the Protobuf message or Avro record, if any.
+	Title   string          // Title is the title of the JSON Schema, if any.
 	JSON    []byte          // JSON is the decoded data on one line. The caller owns the slice.
 	Cause   Cause           // Cause is set if Outcome is Undecoded.
 	// Err is the reason for the outcome Undecoded or Unavailable. For Unavailable, it is a
@@ -50,6 +51,8 @@ type Result struct {
 	Err error
 	// LongsAsStrings is true if the Reader was set to write longs as strings.
 	LongsAsStrings bool
+	// LacksSchema is true if the data was read as JSON, although its schema was not found.
+	LacksSchema bool
 }
 
 // Reason returns the message of Err, truncated for display, or "" if Err is nil. The text may quote a schema, so

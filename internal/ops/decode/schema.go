@@ -23,7 +23,7 @@ func parse(s schemalookup.Schema) (schema, error) {
 	case schemalookup.Protobuf:
 		return parseProtobuf(s)
 	case schemalookup.JSON:
-		return jsonSchema{}, nil
+		return jsonSchema{s.Title}, nil
 	}
 	return nil, fmt.Errorf("its type is %q", s.Type)
 }
@@ -70,7 +70,7 @@ func (s protobufSchema) write(w *jsonout.Writer, f frame) string {
 }
 
 // jsonSchema stands for any JSON Schema. The payload is shown without being validated against the schema.
-type jsonSchema struct{}
+type jsonSchema struct{ title string }
 
 func (jsonSchema) format() Format { return JSON }
 

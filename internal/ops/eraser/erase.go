@@ -4,7 +4,7 @@
 // so it covers these tombstones. A run with a cut-off never writes one: each value that no tombstone follows is newer.
 //
 // A run with a cut-off cannot tell an erased key from a mistyped one. So a first run that misses a key changes nothing, and
-// returns no cut-off.
+// returns no cut-off, unless Request.AllowsMissing is set.
 package eraser
 
 import (
@@ -35,7 +35,9 @@ type Request struct {
 	erasure.Call
 	Keys    []string
 	Decoder *decode.Reader // Decoder is nil if keys are compared only by their bytes.
-	Types   []string       // Types, unless empty, are the Avro records and Protobuf messages to which the keys belong.
+	Types   []string       // Types, unless empty, are the Avro records, Protobuf messages and JSON Schema titles of the keys.
+	// AllowsMissing lets a first run go on without the keys that it finds nowhere, because an earlier run may have removed them.
+	AllowsMissing bool
 	// Confirm is called before tombstones are written. Its error ends the run.
 	Confirm func(Found) error
 	// Compact compacts the topic. If it fails, the report lists the replicas.
@@ -112,7 +114,7 @@ func (q Request) eraseKeys(ctx context.Context, conn *ops.Conn) (r Result, _ err
 	var failures []string
 	if q.CutOff == 0 {
 		r.Found = find(ctx, topic, m)
-		r.Missing = missing(q.Keys, r.Hits, m)
+		r.Missing = missing(q.required(), r.Hits, m)
 		if len(q.Types) == 0 && len(r.Found.Types()) > 1 {
 			r.Verdict = SeveralTypes
 		}
@@ -142,8 +144,8 @@ func (q Request) eraseKeys(ctx context.Context, conn *ops.Conn) (r Result, _ err
 		}
 		r.Found = find(ctx, topic, m)
 	}
-	if q.CutOff != 0 && q.Decoder != nil {
-		r.Missing = missing(slices.DeleteFunc(slices.Clone(q.Keys), func(key string) bool { return !isBrokenJSON(key) }), r.Hits, m)
+	if q.CutOff != 0 {
+		r.Missing = missing(q.required(), r.Hits, m)
 	}
 	if q.CutOff != 0 && !isCompacted && len(r.Hits) > 0 { // The records to trim may be newer, so only a new cut-off covers them.
 		q.CutOff = 0
@@ -161,6 +163,14 @@ func (q Request) eraseKeys(ctx context.Context, conn *ops.Conn) (r Result, _ err
 		r.CutOff = 0
 	}
 	return r, ctx.Err()
+}
+
+// required returns the keys that the search must find. If keys may have gone, these are only the ones that look mistyped.
+func (q Request) required() []string {
+	if q.CutOff == 0 && !q.AllowsMissing {
+		return q.Keys
+	}
+	return slices.DeleteFunc(slices.Clone(q.Keys), func(key string) bool { return q.Decoder == nil || !isBrokenJSON(key) })
 }
 
 func isBrokenJSON(key string) bool { return strings.HasPrefix(key, "{") && !json.Valid([]byte(key)) }

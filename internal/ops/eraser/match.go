@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,7 +25,7 @@ type match struct {
 	key     string // key is the one to erase, as the user gave it.
 	isExact bool   // isExact is false for a key that is only similar, which is never erased.
 	stored  string // stored is the stored key, decoded if it has a schema id.
-	// typeName is the Avro record or Protobuf message of a decoded key, or else its format.
+	// typeName is the Avro record, Protobuf message or JSON Schema title of a decoded key, or else its format.
 	typeName string
 	schema   schemalookup.ID
 	// renames is the shape of the key to erase, if the stored key is similar only by having its values under other field names.
@@ -60,6 +61,7 @@ type form struct {
 	text   string
 	values []string          // values has the path, the type and the text of each value.
 	fields map[string]string // fields has the text of each value, without surrounding spaces, by its path.
+	nulls  []string          // nulls has the paths of the null values, which fields lacks.
 }
 
 func formOf(text string) form {
@@ -69,17 +71,42 @@ func formOf(text string) form {
 		v = &jsonin.Value{Kind: jsonin.String, Text: text}
 	}
 	f.add("", v)
+	if len(f.fields) == 0 {
+		f.fields[""] = "null"
+	}
 	return f
 }
 
 func (f *form) add(path string, v *jsonin.Value) {
 	if len(v.Members) == 0 {
 		f.values = append(f.values, path+"="+strconv.Itoa(int(v.Kind))+strconv.Quote(v.Text))
-		f.fields[path] = strings.TrimFunc(v.Text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+		switch {
+		case v.Kind == jsonin.Null:
+			f.nulls = append(f.nulls, path)
+		case v.Kind == jsonin.Number && path != "": // A whole key such as 1.10 may be text.
+			f.fields[path] = plainNumber(v.Text)
+		default:
+			f.fields[path] = strings.TrimFunc(v.Text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
+		}
 	}
 	for _, member := range v.Members {
 		f.add(path+strconv.Itoa(int(v.Kind))+strconv.Quote(member.Name), member)
 	}
+}
+
+// plainNumber writes a JSON number without an exponent and without zeros that end its fraction. It does not round, and leaves
+// a number as it is if that would be very long.
+func plainNumber(text string) string {
+	_, exponent, _ := strings.Cut(strings.ToLower(text), "e")
+	if !strings.ContainsAny(text, ".eE") || len(text) > 100 || len(strings.TrimLeft(exponent, "+-0")) > 2 {
+		return text
+	}
+	n, isNumber := new(big.Rat).SetString(text)
+	if !isNumber {
+		return text
+	}
+	digits, _ := n.FloatPrec()
+	return n.FloatString(digits)
 }
 
 // exact is equal for two keys that differ only in the layout of their JSON and the order of their fields.
@@ -134,7 +161,7 @@ func (m *matcher) match(ctx context.Context, r decode.Record) (match, error) {
 		got = m.decoder.Key(ctx, r)
 	}
 	if got.Outcome == decode.Decoded {
-		return m.matchDecoded(got), nil
+		return m.matchDecoded(got)
 	}
 	if number := scan.DecimalOf(r.Key); m.byBytes[number] {
 		return match{key: number, stored: string(r.Key)}, nil
@@ -152,10 +179,11 @@ func (m *matcher) match(ctx context.Context, r decode.Record) (match, error) {
 	return m.similar(formOf(string(r.Key))), nil
 }
 
-func (m *matcher) matchDecoded(got decode.Result) match {
-	typeName := cmp.Or(got.Message, string(got.Format))
-	if len(m.types) > 0 && !slices.Contains(m.types, typeName) {
-		return match{}
+func (m *matcher) matchDecoded(got decode.Result) (match, error) {
+	typeName := cmp.Or(got.Message, got.Title, string(got.Format))
+	isChosen := slices.Contains(m.types, typeName)
+	if len(m.types) > 0 && !isChosen && !got.LacksSchema {
+		return match{}, nil
 	}
 	f := formOf(string(got.JSON))
 	if shape := f.shape(); m.byShape[shape] != nil {
@@ -166,11 +194,15 @@ func (m *matcher) matchDecoded(got decode.Result) match {
 	if !found.isExact {
 		found = m.similar(f)
 	}
-	if found.key == "" && got.Message != "" { // Without a type, nothing could tell {"order":7} from a renamed {"customer":7}.
+	if found.key != "" && got.LacksSchema && !isChosen {
+		return match{}, fmt.Errorf("its type is unknown without schema %s, so set the registry, or add --key-type %s", got.ID, typeName)
+	}
+	// Without a type, nothing could tell {"order":7} from a renamed {"customer":7}.
+	if found.key == "" && cmp.Or(got.Message, got.Title) != "" {
 		found = m.renamed(f)
 	}
 	found.typeName, found.schema = typeName, got.ID
-	return found
+	return found, nil
 }
 
 // renamed finds a key to erase with other fields, whose values are those of the stored key, or one of them.
@@ -181,7 +213,7 @@ func (m *matcher) renamed(stored form) match {
 			continue
 		}
 		for path := range key.fields {
-			if _, isShared := stored.fields[path]; !isShared {
+			if _, isShared := stored.fields[path]; !isShared && !slices.Contains(stored.nulls, path) {
 				return match{key: key.text, stored: stored.text, renames: key.shape()}
 			}
 		}

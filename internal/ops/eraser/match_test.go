@@ -39,6 +39,16 @@ func TestMatch(t *testing.T) {
 		{true, `{"k":{"id":"c1","region":"eu"}}`, withID(`{"k":{"id":"c1"}}`), similar},
 		{true, `{"id":"c1"}`, withID(`{"id":" c1"}`), similar},
 		{true, `{"id":"7"}`, withID(`{"id":7}`), similar},
+		{true, `{"id":1000}`, withID(`{"id":1000.0}`), similar},
+		{true, `{"id":1000}`, withID(`{"id":1e3}`), similar},
+		{false, `{"id":1.50}`, `{"id":15E-1}`, similar},
+		{true, `{"id":9007199254740993}`, withID(`{"id":9007199254740993.0}`), similar},
+		{true, `{"id":9007199254740993}`, withID(`{"id":9007199254740992.0}`), other},
+		{true, `{"id":1}`, withID(`{"id":1e999999}`), other},
+		{true, `{"id":"b1","region":"eu"}`, withID(`{"id":"b1","region":null}`), similar},
+		{true, `{"id":"b1","region":null}`, withID(`{"id":"b1","region":"eu"}`), similar},
+		{true, `{"id":"b1","region":null}`, withID(`{"id":"b2","region":null}`), other},
+		{true, `{"id":"b1","region":"eu"}`, withID(`{"id":"b1","region":"us"}`), other},
 		{true, "c1", withID(`{"id":"c1"}`), similar},
 		{true, `{"id":"c1"}`, withID("\x04c1"), unknown},
 		{true, `{"id":"c1"}`, "\x04c1", unknown},
@@ -47,7 +57,8 @@ func TestMatch(t *testing.T) {
 		if c.decodes {
 			reader = decode.New(decode.Options{Clock: clock.Real{}}).Stream(decode.Limits{})
 		}
-		m, err := newMatcher([]string{"unrelated", c.key, `{"x":1}`}, reader).match(t.Context(), decode.Record{Key: []byte(c.stored)})
+		m, err := newMatcher([]string{"unrelated", c.key, `{"x":1}`}, reader, "JSON").
+			match(t.Context(), decode.Record{Key: []byte(c.stored)})
 		got := other
 		switch {
 		case err != nil:
@@ -59,6 +70,18 @@ func TestMatch(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("for the key %q, with decoding %t, the stored key %q is %s, want %s", c.key, c.decodes, c.stored, got, c.want)
+		}
+	}
+}
+
+func TestMatch_AKeyWithoutItsSchemaMayHaveAnyType(t *testing.T) {
+	reader := decode.New(decode.Options{Clock: clock.Real{}}).Stream(decode.Limits{})
+	for _, types := range [][]string{nil, {"Customer"}} {
+		for stored, isUnknown := range map[string]bool{`{"id":"c1"}`: true, `{"id":"c2"}`: false} {
+			m, err := newMatcher([]string{`{"id":"c1"}`}, reader, types...).match(t.Context(), decode.Record{Key: []byte(withID(stored))})
+			if m.isExact || (err != nil) != isUnknown {
+				t.Errorf("with the types %q, %s gives %+v and the error %v", types, stored, m, err)
+			}
 		}
 	}
 }

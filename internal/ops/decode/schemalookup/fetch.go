@@ -3,6 +3,7 @@ package schemalookup
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -39,6 +40,8 @@ const (
 type Schema struct {
 	Type string
 	Text string
+	// Title is set by Fetch for a JSON Schema that has one.
+	Title string
 	// References lists direct and indirect references. Each comes after the schemas that it references itself.
 	References []Reference
 	Bytes      int // Bytes is the total size of all texts.
@@ -74,7 +77,8 @@ type scope bool
 const live, withDeleted scope = false, true
 
 // Fetch returns a schema with its references. The error is ErrNotFound, an *UnavailableError, or another error that
-// says why the schema is unusable. For a JSON Schema it returns only the type, because decoding does not validate.
+// says why the schema is unusable. For a JSON Schema it returns only the type and the title, because decoding
+// does not validate.
 func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) { return c.fetch(ctx, id, false) }
 
 // FetchWhole is like Fetch, but also returns the text and the references of a JSON Schema.
@@ -100,7 +104,10 @@ func (c *Client) fetch(ctx context.Context, id ID, needsJSONText bool) (Schema, 
 	f := referenceFetcher{client: c, schema: Schema{Type: root.schemaType(), Text: *root.Text}, texts: map[version]*string{},
 		positions: map[version]schema.ID{}}
 	if root.Type == JSON && !needsJSONText {
-		return Schema{Type: JSON}, nil
+		var keywords map[string]any
+		_ = json.Unmarshal([]byte(*root.Text), &keywords) // A schema that is no object has no title.
+		title, _ := keywords["title"].(string)
+		return Schema{Type: JSON, Title: title, Bytes: len(title)}, nil
 	}
 	if err = f.follow(ctx, root); err == nil && f.schema.hasTwoVersions() {
 		f.addToGraph(root)
