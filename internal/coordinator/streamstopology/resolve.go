@@ -45,7 +45,7 @@ func (r *Resolution) AfterStart() *Resolution {
 // DeletedDetail tells an application how to end the wait for its deleted internal topics.
 func DeletedDetail(topics []string) string {
 	return fmt.Sprintf("the internal topics %s were deleted while the application ran: bring them back with `holdfast topic undelete`. "+
-		"If the deletion is final, stop all instances, and run kafka-streams-application-reset with --input-topics", summary(topics))
+		"If the deletion is final, stop all instances, and run kafka-streams-application-reset.sh with --input-topics", summary(topics))
 }
 
 // Resolved describes the tasks of one subtopology. Task p reads partition p of each input that has it.

@@ -88,7 +88,7 @@ func explainMissing(topic string, clients []drop.MissingTopic) MissingTopic {
 	if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.IsStreamsInternal() }) {
 		w.CreateCommand = ""
 		w.Reset = "Kafka Streams must create this internal topic itself. If it was deleted, stop all instances, and run " +
-			"kafka-streams-application-reset with --input-topics; otherwise see the application's log"
+			"kafka-streams-application-reset.sh with --input-topics; otherwise see the application's log"
 	} else if slices.ContainsFunc(clients, func(c drop.MissingTopic) bool { return c.ExpectsCreation && !c.IsDenied }) {
 		w.Alternative = "To create topics on demand, as Kafka does by default, run " +
 			"`holdfast cluster config set auto.create.topics.enable=true`; if ACLs are enforced, the user also needs the CREATE permission"

@@ -201,6 +201,7 @@ func TestDoctor_WhatIsDeletedMeanwhileCausesNothing(t *testing.T) {
 			s.Must(err)
 			s.AwaitISR(s.Admin, name, 0, 3)
 			s.Produce(s.Admin, name, 0, 0, 5)
+			s.Admin.PurgeTopicsFromClient(name) // A producer that still asks for the topic would rightly cause a warning.
 			var offsets kadm.Offsets
 			offsets.AddOffset(name, 0, 1, -1)
 			s.Must(s.Kadm.CommitAllOffsets(s.T.Context(), name, offsets))
