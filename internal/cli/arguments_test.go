@@ -178,7 +178,9 @@ func startArgumentScene(t *testing.T) argumentScene {
 		"mirror create old --topics letters --yes")
 	queue{t, p.Addresses[0], "jobs"}.rejectOne()
 	member(t, p.Addresses[0], "running", "prices", 1)
-	await(t, "audit has missed a record", func() bool { return strings.Contains(p.run("group accept audit --dry-run").out, "would-accept") })
+	await(t, "audit has missed a record", func() bool {
+		return strings.Contains(p.run("group accept audit --dry-run").out, "would-accept")
+	})
 	return s
 }
 

@@ -82,7 +82,8 @@ func (a *App) topicApplyCommand() *cobra.Command {
 		})}
 	cmd.Flags().StringArrayVarP(&files, "file", "f", nil, "YAML or JSON file; - is stdin; may be repeated")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
-	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if a change deletes records or stops a streams group")
+	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false,
+		"do not ask for confirmation, even if a change deletes records or stops a streams group")
 	cmd.Flags().BoolVar(&o.keepRecords, "keep-records", false, "fail, and change nothing, if a change would delete existing records")
 	cmd.Flags().BoolVar(&o.check, "check", false, "only compare the cluster with the files; exit with 10 if a declared topic differs")
 	cmd.Flags().BoolVar(&o.prune, "prune", false, "remove the settings of declared topics that the files lack")

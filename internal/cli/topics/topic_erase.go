@@ -292,7 +292,8 @@ func (o *topicErase) writeResult(p *connect.Page, q eraser.Request, r eraser.Res
 		for i, key := range r.Keys {
 			names[i] = shell.Word(key)
 		}
-		p.Line("Nothing is left of %s%s in %s: %s.", units.Plural(len(names), "key"), ofTypes(q.Types...), q.Topic, display.SomeNames(names))
+		p.Line("Nothing is left of %s%s in %s: %s.", units.Plural(len(names), "key"), ofTypes(q.Types...), q.Topic,
+			display.SomeNames(names))
 		p.Line("At %s, no record had such a key, and no copy remained of those that were deleted before %s.",
 			erasure.FormatCutOff(r.CheckedAt), erasure.FormatCutOff(r.CutOff))
 		if q.CutOff != 0 || q.AllowsMissing {

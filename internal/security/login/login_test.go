@@ -384,7 +384,8 @@ func TestPlain_RefusesBothPasswordsOfAUserWhoseCredentialsDiffer(t *testing.T) {
 		for _, password := range []string{"old", "new"} {
 			_, _, err := login.NewPlain(u).Step([]byte("\x00dan\x00" + password))
 			refused, ok := errors.AsType[*login.RefusedError](err)
-			if !ok || !strings.Contains(refused.Why, "only one") || !strings.Contains(refused.ClientMessage, "Invalid username or password") {
+			if !ok || !strings.Contains(refused.Why, "only one") ||
+				!strings.Contains(refused.ClientMessage, "Invalid username or password") {
 				t.Errorf("%v was replaced: the %s password gets %v, want a refusal that tells only the log why", replaced, password, err)
 			}
 		}

@@ -47,7 +47,8 @@ func TestTLS_TheRecordsOfALargeReplyLeaveTogether(t *testing.T) {
 			t.Fatal(err)
 		}
 		var counts writeCounts
-		w.server.Serve(server.Listener{Name: "COUNTED", Listener: countingListener{l, &counts}, TLS: func() *tls.Config { return w.config }})
+		w.server.Serve(server.Listener{Name: "COUNTED", Listener: countingListener{l, &counts},
+			TLS: func() *tls.Config { return w.config }})
 		raw, err := w.net.Dial("broker:9094", time.Second)
 		if err != nil {
 			t.Fatal(err)

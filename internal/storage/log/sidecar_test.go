@@ -53,8 +53,8 @@ func TestBlockSums_FromTheBatch(t *testing.T) {
 	for _, at := range []int64{0, 1, 100, logfile.BlockSize - 100, logfile.BlockSize - 62, logfile.BlockSize - 61, logfile.BlockSize - 60,
 		logfile.BlockSize - 22, logfile.BlockSize - 21, logfile.BlockSize - 20, logfile.BlockSize - 1} {
 		first := logfile.BlockSize - int(at)
-		for _, length := range []int{record.HeaderSize, first / 2, first - 1, first, first + 1, first + logfile.BlockSize - 1, first + logfile.BlockSize,
-			first + logfile.BlockSize + 1, first + 2*logfile.BlockSize} {
+		for _, length := range []int{record.HeaderSize, first / 2, first - 1, first, first + 1, first + logfile.BlockSize - 1,
+			first + logfile.BlockSize, first + logfile.BlockSize + 1, first + 2*logfile.BlockSize} {
 			if length < record.HeaderSize {
 				continue
 			}
