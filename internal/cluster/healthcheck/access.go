@@ -31,7 +31,7 @@ func (h *Health) accessSettings(brokers []Broker) {
 			h.add(finding.AccessSettingsDiffer,
 				"access settings: the brokers' files differ in %s: one value %s. What a client may do depends on the "+
 					"broker that it asks. Make the files equal, and restart the brokers whose file you change",
-					key, strings.Join(groups, ", another "))
+				key, strings.Join(groups, ", another "))
 		}
 	}
 }
