@@ -46,14 +46,18 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	return done, errors.Join(rollErr, dropErr, sweepErr, resumeErr)
 }
 
-// ResumeStable lets the last stable offset go on after the corruption that held it back was repaired or deleted. While it is
-// there, its repair is asked for. It waits for the disk.
-func (p *Partition) ResumeStable() error {
-	transactions := p.log.Transactions()
-	rebuilt, err := transactions.Resume(&p.mu)
-	if rot := transactions.Damage(); rot != nil {
-		p.tellUnreadable(rot)
+// askForRepair reports the corruption that hides batches from the producer table, if there is any.
+func (p *Partition) askForRepair() {
+	if corruption := p.log.Transactions().HiddenBatches(); corruption != nil {
+		p.tellUnreadable(corruption)
 	}
+}
+
+// ResumeStable lets the last stable offset and idempotent producers go on after the corruption that held them back was
+// repaired or deleted. While it is there, its repair is asked for. It waits for the disk.
+func (p *Partition) ResumeStable() error {
+	rebuilt, err := p.log.Transactions().Resume(&p.mu)
+	p.askForRepair()
 	if rebuilt {
 		p.notify(0)
 	}

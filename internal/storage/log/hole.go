@@ -41,6 +41,17 @@ func (t *Transactions) Damage() *CorruptionError {
 	return t.hole.corruption
 }
 
+// HiddenBatches returns corruption whose batches the producer table lacks, or nil if it has all. The table cannot recognise
+// a retry of those.
+func (t *Transactions) HiddenBatches() *CorruptionError {
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	if h := cmp.Or(t.hole, t.skipped); h != nil {
+		return h.corruption
+	}
+	return nil
+}
+
 // Resume rebuilds the producer table if the last rebuild skipped corruption that may have been repaired or deleted
 // since. It reports whether the table was rebuilt. The call blocks on disk I/O, and takes the writer's lock only to
 // install the table.

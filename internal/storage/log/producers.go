@@ -122,8 +122,7 @@ func (t *tableRebuild) noteMissed(to kafka.Offset, corruption *CorruptionError) 
 
 // replaySegment applies the batches of the segment with the offsets [next, end) to the table. If the walk starts at
 // an indexed batch within the segment, `first` is the end offset of that batch. Corrupt bytes are skipped, which
-// loses the producer state for those batches but keeps the partition online. A retry of a skipped batch before the
-// repair is appended again, because the original is unreadable.
+// loses the producer state for those batches until the repair (see HiddenBatches), but keeps the partition online.
 func (t *tableRebuild) replaySegment(w *logfile.Walk, next, first, end kafka.Offset) (corruption *CorruptionError, err error) {
 	defer w.Close()
 	for {

@@ -21,15 +21,15 @@ import (
 //	5   the conditions of an internal batch hold                              is never internal
 //	6   a transactional batch belongs to the producer's current transaction   must pass it
 //	7   a stored batch with the same sequence numbers has the same records    is acknowledged here
-//	8   the topic is not closed for a failback                                skips it
+//	8   no failback has closed the topic, and no corruption hides an original skips it
 //	9   the producer epoch belongs to no other user                           skips it
 //	10  the producer is not fenced                                            skips it
 //	11  the batch has the producer's next sequence number                     skips it
 //	12  the records have the schema ids that the topic demands                skips it
 //
 // Guard 7 knows only the last five batches of the producer's current epoch, so any older retry counts as a new batch. A batch
-// without a producer id passes guards 1, 7 and 9 to 11. An internal batch has a producer id only if it is transactional, and
-// is then appended after guard 6.
+// without a producer id passes guards 1, 7 and 9 to 11, and has no original. An internal batch has a producer id only if it is
+// transactional, and is then appended after guard 6.
 func Decide(p *Partition, b *Batch) Decision {
 	// Guard 1. After KAFKA_STORAGE_ERROR, the earlier batch may be a retry that could not be compared, and the table would
 	// forget its original if it accepted more batches. After UNKNOWN_PRODUCER_ID, the earlier batch comes again in a new
@@ -57,6 +57,8 @@ func Decide(p *Partition, b *Batch) Decision {
 		return p.decideRetry(b, original)
 	case p.IsClosed: // Guard 8. A client whose retry was refused here would write the records again in the other cluster.
 		return refuse(kafka.ErrPolicyViolation, closedMessage)
+	case p.AwaitsRepair && b.Header.HasProducer(): // Guard 8. The batch may be a retry, which would be stored twice.
+		return refuse(kafka.ErrKafkaStorageError, awaitsRepairMessage)
 	case p.Table.isOwnedByAnother(&b.Header, b.Owner): // Guard 9.
 		return refuse(kafka.ErrUnknownProducerID, "somebody else writes with this producer id and epoch")
 	case code == kafka.ErrInvalidProducerEpoch, code == kafka.ErrInvalidTxnState: // Guard 10.
@@ -121,6 +123,9 @@ type Partition struct {
 	// RetentionRefusal is not empty while the disks are too full of records that retention.groups keeps.
 	RetentionRefusal string
 	HasLogAppendTime bool
+	// AwaitsRepair is true if corruption hides batches from Table, and another replica may have them. With a single replica
+	// they are gone, and a retry is their only copy.
+	AwaitsRepair bool
 
 	// Records below LogStart are deleted. From there to LocalStart, they are only in the object store.
 	LogStart, LocalStart, End kafka.Offset
@@ -225,6 +230,9 @@ const MirrorRefusal = "the topic is a mirror, and only its link writes to it; us
 	"If it is being restored, holdfast archive status shows how far that has come"
 
 const closedMessage = "the topic is closed here by holdfast mirror move-back; write to the old cluster when that has ended"
+
+const awaitsRepairMessage = "corrupt records hide whether this batch is a retry; it is accepted when they are repaired. " +
+	"If this lasts, see holdfast cluster health"
 
 func refuse(code kafka.ErrorCode, message string) Decision {
 	return Decision{Action: Refuse, Code: code, Message: message}

@@ -46,6 +46,7 @@ func TestDecide_TheOrderOfTheGuards(t *testing.T) {
 		{"below min ISR", func(f *facts) { f.p.IsBelowMinISR = true }, kafka.ErrNotEnoughReplicas, false},
 		{"disk full", func(f *facts) { f.p.IsDiskFull = true }, kafka.ErrNotEnoughReplicas, false},
 		{"closed", func(f *facts) { f.p.IsClosed = true }, kafka.ErrPolicyViolation, true},
+		{"corruption hides batches", func(f *facts) { f.p.AwaitsRepair = true }, kafka.ErrKafkaStorageError, true},
 		{"another user", func(f *facts) { f.b.Owner = producer.OwnerOf("User:bob") }, kafka.ErrUnknownProducerID, true},
 		{"behind an unanswered batch", func(f *facts) { f.b.Earlier.Unanswered = producer.SomeUnanswered },
 			kafka.ErrNotLeaderOrFollower, true},
