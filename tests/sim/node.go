@@ -86,7 +86,7 @@ type process struct {
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
 	fills   *partition.DiskFills
-	cramped lowSpaceSet
+	rooms   followerRooms
 	misread groupFaults // planted
 
 	fullFollowers *partition.FullFollowers
@@ -203,7 +203,7 @@ func (n *node) openDir() error {
 	n.dir, err = datadir.Open(o)
 	if err == nil {
 		n.gate = &gate{Dir: n.dir, n: n}
-		n.fills, n.cramped = partition.NewDiskFills(n.diskSpace(), func() int { return n.file.Growth.GroupsFill }), lowSpaceSet{}
+		n.fills, n.rooms = partition.NewDiskFills(n.diskSpace(), func() int { return n.file.Growth.GroupsFill }), followerRooms{}
 		n.fetcher = n.newFetcher()
 		n.restored.found = false
 		err = n.runs.open(n)
@@ -418,6 +418,7 @@ type replica struct {
 	follows  int               // counts what the fetcher was told
 	seen     partition.Offsets // by the checker
 	inSync   []kafka.BrokerID  // as it was told last
+	minISR   int               // as it was told last
 	scrubbed log.ScrubPlace
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *compactionsvc.Round

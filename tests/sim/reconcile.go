@@ -190,7 +190,7 @@ func (r *replica) retire() {
 func (r *replica) assume(state meta.Partition, image *meta.Image) {
 	n := r.n
 	n.proposals.Settle(r.id, state)
-	r.inSync = state.ISR
+	r.inSync, r.minISR = state.ISR, state.MinISR
 	standing := broker.LocalState{Self: n.id, Isolated: n.isolated, Lost: n.damage.MayNotLead(r.id, state, image)}
 	standing.ApplyRole(r.p, state, image, r)
 }

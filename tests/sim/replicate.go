@@ -49,12 +49,12 @@ func (n *node) Begin(work func()) { n.after(n.w.upTo(2*time.Millisecond), work) 
 // askLeader sends what a lane asks. The request is used again, and may arrive late or twice:
 // bytes travel.
 func (n *node) askLeader(leader kafka.BrokerID, q *fetcher.Ask, done func(error)) {
-	to, isCramped := n.w.node(leader), n.isLowOnSpace()
+	to, room := n.w.node(leader), n.room()
 	key, version, body := q.Key, q.Version, q.Request.Append(nil, q.Version)
 	ask(n.w, rpc[[]byte]{from: n, to: to, limit: fetchLimit,
 		handle: func(reply func([]byte)) {
 			if key == wire.KeyFetch {
-				to.cramped[n.id] = isCramped
+				to.rooms[n.id] = room
 				to.serve(n.id, version, body, reply)
 			} else {
 				to.hearProgress(body, reply)
