@@ -129,7 +129,9 @@ func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
 
 // claimOnce makes one attempt at claimIfDue. The caller is in a loop that shows whether the attempt has failed.
 func (w *world) claimOnce(ctx context.Context, dice *rand.Rand) {
-	_ = w.main.runOnce(ctx, dice, w.claimIfDue)
+	if w.store != nil {
+		_ = w.main.runOnce(ctx, dice, w.claimIfDue)
+	}
 }
 
 // listPoints returns the restore points that the cluster reports as complete.

@@ -12,7 +12,8 @@ import (
 const quietStartOneIn = 8
 
 // provokes has the features that break something by themselves, and how the lines of those true findings begin.
-var provokes = map[string]string{"upheavals": "mirror: ", "way-back": "mirror: ", "schema-standby": "mirror: "}
+var provokes = map[string]string{"upheavals": "mirror: ", "way-back": "mirror: ", "schema-standby": "mirror: ",
+	"schemas": `failed sends: client "kgo" of user ANONYMOUS at client, topic typed:`} // It sends unregistered ids on purpose.
 
 // demandQuiet runs the loads without a fault for two rounds of the controller. It fails if both rounds have a finding
 // of one kind that raises an alert.
