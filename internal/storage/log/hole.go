@@ -21,10 +21,11 @@ type hole struct {
 	corruption *CorruptionError
 }
 
-// installLocked gives the log a producer table that was loaded or rebuilt. The parameter `missed` is the corrupt
-// range that the rebuild skipped, or nil.
-func (t *Transactions) installLocked(table *producer.Table, missed *hole) {
+// installLocked gives the log a producer table that was loaded or rebuilt. The parameters `missed` and `skipped` are
+// the corrupt ranges that the rebuild skipped in segments with and without transactions, or nil.
+func (t *Transactions) installLocked(table *producer.Table, missed, skipped *hole) {
 	t.l.mu.table, t.hole = table, missed
+	t.hidden.Store(cmp.Or(missed, skipped))
 	t.l.countProducersLocked()
 	if table.HadTransactions() || missed != nil {
 		t.seen.Store(true)
@@ -44,9 +45,7 @@ func (t *Transactions) Damage() *CorruptionError {
 // HiddenBatches returns corruption whose batches the producer table lacks, or nil if it has all. The table cannot recognise
 // a retry of those.
 func (t *Transactions) HiddenBatches() *CorruptionError {
-	t.l.mu.Lock()
-	defer t.l.mu.Unlock()
-	if h := cmp.Or(t.hole, t.skipped); h != nil {
+	if h := t.hidden.Load(); h != nil {
 		return h.corruption
 	}
 	return nil
@@ -58,7 +57,7 @@ func (t *Transactions) HiddenBatches() *CorruptionError {
 func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 	l := t.l
 	l.mu.Lock()
-	was := cmp.Or(t.hole, t.skipped)
+	was := t.hidden.Load()
 	due := was != nil && (was.end <= l.mu.start || was.segment.known() == nil || !slices.Contains(l.mu.segments, was.segment))
 	l.mu.Unlock()
 	if !due {
@@ -82,16 +81,15 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 		writer.Lock()
 		l.mu.Lock()
 		if done = r.through == l.mu.end; done {
-			t.installLocked(table, r.hole)
-			t.skipped = r.skipped
+			t.installLocked(table, r.hole, r.skipped)
 			l.mu.sinceWindow = windowMinBytes // makes the next checkpoint store the table
 			l.changedLocked()
 		}
 		l.mu.Unlock()
 		writer.Unlock()
 	}
-	if left := cmp.Or(r.hole, r.skipped); left != nil {
-		l.takeDown(left.corruption) // registering the corruption stops the next call from reading the whole log again
+	if left := t.HiddenBatches(); left != nil {
+		l.takeDown(left) // registering the corruption stops the next call from reading the whole log again
 	}
 	return true, nil
 }

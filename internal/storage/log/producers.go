@@ -42,8 +42,7 @@ func (l *Log) replay(table *producer.Table) error {
 	l.restoreChecksums(table)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.transactions.installLocked(table, r.hole)
-	l.transactions.skipped = r.skipped
+	l.transactions.installLocked(table, r.hole, r.skipped)
 	l.mu.sinceWindow = windowMinBytes // makes the next checkpoint store the table
 	return nil
 }

@@ -243,8 +243,7 @@ func (l *Log) finishRestart(allowed permit.Permit, inherited inheritance, now ka
 	l.mu.start, l.mu.end, l.mu.windows, l.mu.rollsAt = to, to, nil, 0
 	l.mu.given = l.mu.given.CutSuffix(to)
 	l.setEpochsLocked(inherited.epochs)
-	l.transactions.installLocked(cmp.Or(inherited.producers, producer.NewAt(to)), nil)
-	l.transactions.skipped = nil
+	l.transactions.installLocked(cmp.Or(inherited.producers, producer.NewAt(to)), nil, nil)
 	l.forgetPlacesLocked()
 	l.hollows.truncateLocked(0)
 	l.mu.Unlock()

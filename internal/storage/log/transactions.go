@@ -24,9 +24,9 @@ type Transactions struct {
 	// seen is false as long as no transaction can hold back the last stable offset. LastStable then needs no lock.
 	seen atomic.Bool
 	hole *hole // corruption that the producer table skipped among transactions, or nil; guarded by Log.mu
-	// skipped is corruption that the producer table skipped in a segment without transactions. It does not hold
-	// back the LSO, but retries of the hidden batches are not recognised as duplicates.
-	skipped *hole
+	// hidden is the hole, or else corruption that the producer table skipped in a segment without transactions. It is
+	// written under Log.mu, and read without it on every append.
+	hidden atomic.Pointer[hole]
 }
 
 // Transactions returns the transaction state of the log.

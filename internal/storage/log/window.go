@@ -26,7 +26,7 @@ const pendingWindowsMax = 8
 // encodeWindowLocked encodes the producer table for the next checkpoint. A
 // segment's base gets Kafka's file too.
 func (l *Log) encodeWindowLocked(atBase bool) {
-	if l.transactions.hole != nil || l.transactions.skipped != nil { // a start must not forget what the table has missed
+	if l.transactions.HiddenBatches() != nil { // a start must not forget what the table has missed
 		l.mu.sinceWindow = 0
 		return
 	}
