@@ -95,6 +95,9 @@ func (l *Log) storeChecksums(end kafka.Offset) error {
 		l.mu.table.AdoptChecksums(stored)
 	}
 	all := l.mu.table.Checksums(0, end)
+	if stored != nil && l.transactions.HiddenBatches() != nil { // Only the file has the checksums of the hidden batches.
+		all = producer.MergeChecksums(all, stored.Checksums(0, end))
+	}
 	if l.mu.inheritedChecksums != nil {
 		all.AddChecksums(l.mu.inheritedChecksums)
 	}

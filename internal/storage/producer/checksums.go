@@ -1,6 +1,11 @@
 package producer
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"cmp"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
 
 // checksum is the CRC32C of a batch as it was first appended. It identifies the batch after retention or compaction has
 // removed its records.
@@ -33,7 +38,7 @@ func (t *Table) ForgetChecksums(isLost func(from, to kafka.Offset) bool) {
 }
 
 // Checksums returns a table of the remembered batches whose checksums are known, and whose last offsets are in [from, to).
-// It ends after its last batch, and is only for AdoptChecksums, AddChecksums and EncodeWindow.
+// It ends after its last batch, and is only for the functions below and EncodeWindow.
 func (t *Table) Checksums(from, to kafka.Offset) *Table {
 	part := New()
 	part.addChecksums(t, from, to)
@@ -46,20 +51,48 @@ func (t *Table) AddChecksums(later *Table) { t.addChecksums(later, t.end, later.
 func (t *Table) addChecksums(source *Table, from, to kafka.Offset) {
 	for e := source.first; e != nil; e = e.next {
 		for i := range e.count {
-			b := e.batch(i)
-			if !b.checksum.isKnown || b.lastOffset < from || b.lastOffset >= to {
-				continue
+			if b := e.batch(i); b.checksum.isKnown && from <= b.lastOffset && b.lastOffset < to {
+				t.addChecksum(e, b)
 			}
-			own := t.get(e.id)
-			if own == nil {
-				own = &entry{id: e.id, coordinatorEpoch: noCoordinatorEpoch, txnFirst: kafka.NoOffset}
-				t.insert(own)
-			}
-			own.enter(e.epoch)
-			own.push(*b)
-			t.end = max(t.end, b.lastOffset+1)
 		}
 	}
+}
+
+// addChecksum makes b the newest batch of its producer, whose entry in another table is e.
+func (t *Table) addChecksum(e *entry, b *batch) {
+	own := t.get(e.id)
+	if own == nil {
+		own = &entry{id: e.id, coordinatorEpoch: noCoordinatorEpoch, txnFirst: kafka.NoOffset}
+		t.insert(own)
+	}
+	own.enter(e.epoch)
+	own.push(*b)
+	t.end = max(t.end, b.lastOffset+1)
+}
+
+// MergeChecksums combines results of Checksums into one with each producer's last five batches. If several have a batch with
+// the same last offset, the first one counts.
+func MergeChecksums(tables ...*Table) *Table {
+	type owned struct {
+		e *entry
+		b *batch
+	}
+	var all []owned
+	for _, t := range tables {
+		for e := t.first; e != nil; e = e.next {
+			for i := range e.count {
+				all = append(all, owned{e, e.batch(i)})
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(x, y owned) int { return cmp.Compare(x.b.lastOffset, y.b.lastOffset) })
+	merged := New()
+	for _, x := range all {
+		if x.b.baseOffset() >= merged.end {
+			merged.addChecksum(x.e, x.b)
+		}
+	}
+	return merged
 }
 
 // AdoptChecksums completes the remembered batches whose checksums are unknown. It takes a checksum only from a batch of

@@ -84,3 +84,22 @@ func TestAdoptChecksums_OnlyFromTheSameBatch(t *testing.T) {
 		}
 	}
 }
+
+// The two tables have alternate batches of one producer, and both have the last one.
+func TestMergeChecksums_KeepsTheLastFiveOfBoth(t *testing.T) {
+	const batches = 7
+	whole, halves := producer.New(), [2]*producer.Table{producer.New(), producer.New()}
+	for i := range batches {
+		h := summed(data(1, 0, kafka.Sequence(i), 1), uint32(100+i))
+		h.BaseOffset = kafka.Offset(i)
+		whole.Apply(h, 0)
+		halves[i%2].Apply(h, 0)
+		if i == batches-1 {
+			halves[1].Apply(h, 0)
+		}
+	}
+	merged := producer.MergeChecksums(halves[0].Checksums(0, batches), halves[1].Checksums(0, batches))
+	if got, want := merged.EncodeWindow(), whole.Checksums(0, batches).EncodeWindow(); !bytes.Equal(got, want) {
+		t.Errorf("merged checksums = %x, want %x", got, want)
+	}
+}
