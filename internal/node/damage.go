@@ -75,12 +75,15 @@ func failedReplicas(replicas []*partition.Partition) []finding.Finding {
 
 // corrupt names the records that are corrupt here, and what can be done.
 func (n *Node) corrupt(segments int) string {
-	var places []string
+	var places, waiting []string
 	for _, u := range n.broker.Unrepaired() {
 		if isDeleted(n.quorum.Image(), u.ID.TopicID) {
 			continue
 		}
 		text := fmt.Sprintf("%s-%d", u.Topic, u.ID.Partition)
+		if p, _ := n.broker.ByID(u.ID.TopicID, u.ID.Partition); p != nil && p.AwaitsRepair() {
+			waiting = append(waiting, text)
+		}
 		if u.From != kafka.NoOffset {
 			text += " " + log.Lost{From: u.From, To: u.To}.String()
 		}
@@ -105,7 +108,12 @@ func (n *Node) corrupt(segments int) string {
 	if segments == 1 {
 		subject = "1 segment contains"
 	}
-	return subject + " corrupt records, which are not served: " + healthcheck.ListNames(places)
+	text := subject + " corrupt records, which are not served: " + healthcheck.ListNames(places)
+	if len(waiting) > 0 {
+		text += ". Until they are repaired or dropped, idempotent producers cannot write to " +
+			healthcheck.ListNames(slices.Compact(waiting))
+	}
+	return text
 }
 
 // corruptSegments counts the suspect ones first, so that none is missed while it turns out corrupt.

@@ -236,7 +236,7 @@ func (p *Partition) collectFactsLocked(f *producer.Partition) {
 	f.IsReserveSpent = f.IsDiskFull && !datadir.HasRoomToEnd(p.storage)
 	f.NeedsFullFollower = diskReserve{p}.isNeededLocked()
 	f.RetentionRefusal = p.retentionRefusalLocked().Message()
-	f.AwaitsRepair = max(len(p.mu.term.Replicas), len(p.mu.term.ISR)) > 1 && p.log.Transactions().HiddenBatches() != nil
+	f.AwaitsRepair = p.awaitsRepairLocked()
 	f.LocalStart, f.End = p.log.Start(), p.log.End()
 	tier := p.Tier() // Read after the local start, because an eviction is allowed by a record that must be seen with it.
 	f.LogStart, f.IsBehindStore = tier.logStart(f.LocalStart), f.End < tier.Evictable

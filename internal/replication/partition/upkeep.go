@@ -46,6 +46,17 @@ func (p *Partition) Maintain(now kafka.Timestamp) (Upkeep, error) {
 	return done, errors.Join(rollErr, dropErr, sweepErr, resumeErr)
 }
 
+// AwaitsRepair reports whether this replica leads, and refuses the new batches of idempotent producers because of corruption.
+func (p *Partition) AwaitsRepair() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.role == leads && p.awaitsRepairLocked()
+}
+
+func (p *Partition) awaitsRepairLocked() bool {
+	return p.log.Transactions().HiddenBatches() != nil && max(len(p.mu.term.Replicas), len(p.mu.term.ISR)) > 1
+}
+
 // askForRepair reports the corruption that hides batches from the producer table, if there is any.
 func (p *Partition) askForRepair() {
 	if corruption := p.log.Transactions().HiddenBatches(); corruption != nil {
