@@ -408,3 +408,47 @@ func TestWipe_CrashAtEveryWrite(t *testing.T) {
 	}
 	t.Logf("a wipe without a checkpoint: %v", err)
 }
+
+// An erasure would otherwise never end in a topic whose old keys are still being updated.
+func TestWipe_CompactionListsEachOffsetOnce(t *testing.T) {
+	withSecret(t, func(_ *testing.T, f *fixture) {
+		l := f.logs[0]
+		appendSegment := func(number int) kafka.Offset {
+			f.append(0, number, 800)
+			f.barrier()
+			f.must(l.Roll())
+			return l.End()
+		}
+		compact := func(from, to kafka.Offset) {
+			round, err := l.BeginCleaning()
+			f.must(err)
+			r, err := l.Rewrite(from, to)
+			f.must(err)
+			f.must(round.Replace(r, to, 0))
+		}
+		wipe := func() {
+			f.must(f.d.WipeJournal(f.t.Context()))
+			f.wantWiped()
+		}
+		first, second := appendSegment(secret), appendSegment(secret)
+		compact(first, second)
+		compact(0, first)
+		f.wantUnwiped(firstLogFrom(0), false)
+		wipe()
+
+		third := appendSegment(secret)
+		compact(0, third)
+		f.wantUnwiped(firstLogFrom(second), false)
+		wipe()
+		compact(0, third)
+		f.wantWiped()
+
+		f.must(f.d.Cut(l, 0)) // The same offsets get other records.
+		wipe()
+		compact(0, appendSegment(secret))
+		f.wantUnwiped(firstLogFrom(0), false)
+		wipe()
+		f.must(l.SetStart(1))
+		f.wantWiped()
+	})
+}

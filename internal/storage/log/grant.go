@@ -27,9 +27,31 @@ func (l *Log) grantReleased(cause permit.Cause, from, to kafka.Offset, released 
 		return permit.Permit{}, errUnread
 	}
 	allowed, err := l.fsys.Grant(permit.Removal{Topic: l.topic, ID: l.id(), From: from, To: to, Cause: cause})
-	// Segments below the log start were reported when it rose.
-	if err == nil && l.removing != nil && from < to && cause != permit.BelowStart {
-		l.removing(l.id(), from)
+	if err == nil && l.removing != nil {
+		l.reportRemoval(cause, from, to)
 	}
 	return allowed, err
+}
+
+// reportRemoval calls Options.Removing, unless the journal has lost the records in [from, to) already, or is about to.
+// Compaction rewrites old segments in every round, and their offsets would otherwise never count as wiped.
+func (l *Log) reportRemoval(cause permit.Cause, from, to kafka.Offset) {
+	reported := kafka.Offset(l.reported.Load())
+	switch cause {
+	case permit.BelowStart: // These segments were reported when the log start rose.
+		return
+	case permit.Compaction: // This includes the segments before `from`, from which a later round may remove records.
+		from = reported
+	case permit.RetentionMs, permit.RetentionBytes, permit.StartRaised, permit.Evicted:
+		from = max(from, reported)
+	default: // The offsets may be written again.
+		l.reported.Store(0)
+	}
+	if from >= to {
+		return
+	}
+	l.removing(l.id(), from)
+	if cause == permit.Compaction {
+		l.reported.CompareAndSwap(int64(reported), int64(to))
+	}
 }

@@ -86,7 +86,8 @@ type Options struct {
 	// begins. Whoever has just opened the log knows. It must not wait, nor call the log.
 	Changed func(*Log)
 	// Removing, when set, is told before records are removed, with the lowest of their offsets, because
-	// the journal may have copies. It must not wait, nor call the log.
+	// the journal may have copies. It has to wipe all records of the log up to its present end, so a
+	// record that it was told of may be left out later. It must not wait, nor call the log.
 	Removing func(id kafka.TopicIDPartition, from kafka.Offset)
 	// Believed, when set, returns the highest recovery point that the next Open may be given. A
 	// cut is remembered as long as that speaks of what is gone. It must not call the log.
@@ -164,6 +165,9 @@ type Log struct {
 	topic    string
 
 	producerBytes *atomic.Int64 // see Options
+
+	// reported is the offset below which Options.Removing was told of every record, so that a wipe covers or has covered them.
+	reported atomic.Int64
 
 	onDamage atomic.Pointer[func(error)] // see OnDamage
 
