@@ -32,6 +32,7 @@
 //	operator_test.go      operator commands, which may be cancelled and repeated
 //	stream_test.go        a topic under load, and the expected state of its records
 //	read_test.go          reads a whole partition
+//	codecs_test.go        zstd for the clients, without finalizers
 //	faults_test.go        faults of machines, disks and the network
 //	racks_test.go         faults of whole racks, and the trial of each rack's failure
 //	recovery_test.go      faults that destroy replicas: a new disk, a forced recovery

@@ -47,9 +47,9 @@ func (x *erasures) newPrivateTopic(name string, partitions int32, dice *rand.Ran
 	t := &privateTopic{stream: x.w.main.newStream(name, partitions, append([]string{"segment.bytes", smallSegments}, settings...)...),
 		texts: map[*entry]privateText{}, isAborted: map[*entry]bool{}}
 	if dice.IntN(2) == 0 {
-		// Not zstd: franz-go closes its decoders in a finalizer, which is fatal for a channel of a synctest bubble.
-		codec := oneOf(dice, kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression())
-		t.producerOptions = []kgo.Opt{kgo.ProducerBatchCompression(codec)}
+		with := kgo.ProducerBatchCompression
+		t.producerOptions = []kgo.Opt{oneOf(dice, with(kgo.GzipCompression()), with(kgo.SnappyCompression()), with(kgo.Lz4Compression()),
+			kgo.WithCompressor(zstdCompressor{}))}
 	}
 	keys := map[[2]int]privateText{} // A key is not used again after its tombstone.
 	t.rewrite = func(e *entry, r *kgo.Record, dice *rand.Rand) {

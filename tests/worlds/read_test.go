@@ -122,7 +122,7 @@ func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic
 		if len(answer.Topics) == 0 {
 			return got, 0, fmt.Errorf("the answer has no partition: %v", kerr.ErrorForCode(answer.ErrorCode))
 		}
-		got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+		got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], decompressor{}, nil)
 		if got.Err != nil || next > at || at >= got.LastStableOffset || q.MinBytes > 0 {
 			return got, next, got.Err
 		}

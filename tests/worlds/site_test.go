@@ -189,6 +189,7 @@ func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2000), kgo.ProduceRequestTimeout(3 * time.Second),
 		kgo.RequestTimeoutOverhead(2 * time.Second), kgo.FetchMaxWait(2 * time.Second), kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }), kgo.RetryTimeout(10 * time.Second),
+		kgo.WithDecompressor(decompressor{}),
 	}, s.login, opts)...)
 	s.w.must(err)
 	return c
