@@ -276,13 +276,20 @@ func (i *Image) DeletedTopics() []*Topic {
 	return list
 }
 
-// DeletedAs iterates over the deleted topics that had the given name.
+// DeletedAs iterates over the deleted topics that had the given name. It does not allocate.
 func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
-	return func(yield func(*Topic) bool) {
-		for other, t := range ordered.From(i.topics, name+idSeparator) {
-			if !strings.HasPrefix(other, name+idSeparator) || !yield(t) {
-				return
-			}
+	return func(yield func(*Topic) bool) { i.eachDeletedAs(name, yield) }
+}
+
+func (i *Image) eachDeletedAs(name string, yield func(*Topic) bool) {
+	at := ordered.SeekFunc(i.topics, func(other string) bool { // The key name+idSeparator would be allocated.
+		rest, hasName := strings.CutPrefix(other, name)
+		return other > name && (!hasName || rest >= idSeparator)
+	})
+	for {
+		other, t, ok := at.Next()
+		if rest, hasName := strings.CutPrefix(other, name); !ok || !hasName || !strings.HasPrefix(rest, idSeparator) || !yield(t) {
+			return
 		}
 	}
 }

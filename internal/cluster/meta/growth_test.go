@@ -64,6 +64,27 @@ func checkDeletedTopics(t *rapid.T, image *meta.Image) {
 	}
 }
 
+func TestDeletedAs_FindsOnlyTheNameWithoutAllocating(t *testing.T) {
+	records, names := []meta.Record{&meta.FeatureLevelRecord{Level: meta.LevelUndelete}}, []string{"a", "ab", "a-b", "b"}
+	for n, name := range names {
+		records = append(records, &meta.TopicRecord{ID: topicID(n + 1), Name: name}, newPartition(topicID(n+1), 0))
+	}
+	image, _ := mustApply(t, baseImage(t), 1, records...)
+	image, _ = mustApply(t, image, 2, deletion(1, "a"), deletion(2, "ab"))
+	for name, want := range map[string]int{"": 0, "a": 1, "ab": 1, "a-b": 0, "b": 0, strings.Repeat("a", 200): 0} {
+		found := 0
+		allocations := testing.AllocsPerRun(10, func() {
+			found = 0
+			for range image.DeletedAs(name) {
+				found++
+			}
+		})
+		if found != want || allocations > 0 {
+			t.Errorf("DeletedAs(%q) finds %d topics with %v allocations, want %d and none", name, found, allocations, want)
+		}
+	}
+}
+
 func TestGrowth_RecordsWaitForTheirLevels(t *testing.T) {
 	marked := &meta.PartitionChange{Fields: meta.SetMove}
 	marked.TopicID, marked.PartitionEpoch = topicID(1), 1

@@ -194,6 +194,18 @@ func Seek[K, V any](o Map[K, V], key K) Cursor[K, V] {
 	return Cursor[K, V]{of: o, entries: entries, at: at}
 }
 
+// SeekFunc returns the place of the first key for which isReached is true. It must be true for all later keys too.
+func SeekFunc[K, V any](o Map[K, V], isReached func(K) bool) Cursor[K, V] {
+	n := o.root
+	if n == nil {
+		return Cursor[K, V]{}
+	}
+	for n.children != nil {
+		n = &n.children[sort.Search(len(n.children)-1, func(i int) bool { return isReached(n.children[i+1].first) })]
+	}
+	return Cursor[K, V]{of: o, entries: n.entries, at: sort.Search(len(n.entries), func(i int) bool { return isReached(n.entries[i].key) })}
+}
+
 // descend returns the entries where key belongs, and the node whose keys follow theirs; nil: none does.
 func descend[K, V any](o Map[K, V], key K) (entries []entry[K, V], next *node[K, V]) {
 	n := o.root

@@ -97,6 +97,10 @@ func (o Map[K, V]) check(want map[int]int) error {
 		for k := range From(o, any(at).(K)) {
 			rest = append(rest, any(k).(int))
 		}
+		sought := SeekFunc(o, func(k K) bool { return any(k).(int) >= at })
+		if k, _, ok := sought.Next(); ok != (len(rest) > 0) || ok && any(k).(int) != rest[0] {
+			return fmt.Errorf("SeekFunc for %d finds %v %v, want the first of %v", at, k, ok, rest)
+		}
 		last, ok := Below(o, any(at).(K))
 		if !slices.Equal(rest, keys[from:]) || ok != (from > 0) || ok && any(last).(int) != keys[from-1] {
 			return fmt.Errorf("from %d (there: %v): %v, and below it %v %v, of %v", at, found, rest, last, ok, keys)
