@@ -116,6 +116,9 @@ func (c *localCheck) replica(ctx context.Context, p *partition.Partition) error 
 	if config.Compact {
 		c.compacted(p, &v, offsets.HighWatermark-1)
 	} else {
+		if c.call.Step == erasure.Finish && !v.Ledger.IsZero() { // In a compacted topic, the command's compaction asks for the upload.
+			c.Archiver.RenewAfterCompaction(p)
+		}
 		c.Add(index, aborted, erasure.Place{Kind: erasure.AbortedRecords, Offset: firstEnd,
 			Detail: "transactions that were aborted, or are still open, have records in the log"})
 	}

@@ -469,6 +469,25 @@ func TestErasure_ListsAReplicaThatMissedTheCompactionUntilItIsReplaced(t *testin
 	})
 }
 
+func TestErasure_AsksForANewUploadOfATopicThatIsNotCompactedAnyMore(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := startForErasure(t, 1)
+		v.Topic("orders", 1, "segment.ms", "1000", "min.cleanable.dirty.ratio", "0.01")
+		putKeyed(v, "orders", "ann", private)
+		putKeyed(v, "orders", "bob", strings.Repeat("b", 5000)) // A log that shrinks to half is uploaded again unasked.
+		putKeyed(v, "orders", "ann", "new")
+		<-time.After(10 * time.Second)
+		setPolicy(v, "orders", "compact")
+		putKeyed(v, "orders", "eve", "new")
+		<-time.After(10 * time.Second)
+		setPolicy(v, "orders", "delete")
+		if r := callErasure(v, "orders", 0, erasure.Check); len(placesOf(r, erasure.Backup)) != 1 {
+			t.Fatalf("places = %+v, want the backup", r.Places)
+		}
+		awaitErased(v, "orders", 0)
+	})
+}
+
 func TestErasure_AsksAMemberThatHasBecomeOnlyAController(t *testing.T) {
 	brokertest.Bubble(t, func(t *testing.T) {
 		v := startForErasure(t, 3)
