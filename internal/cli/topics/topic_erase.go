@@ -172,7 +172,7 @@ func (o *topicErase) confirm(topic string, found eraser.Found) error {
 		}
 		writeSimilar(p, found.Similar)
 		if len(found.Similar) > 0 {
-			p.Line("To erase the similar keys too, answer no, and run `%s`.", withSimilar(o.again(topic), found.Similar))
+			p.Line("To erase the similar keys too, answer no, and run `%s`.", withSimilar(o.again(topic, o.allowsMissing), found.Similar))
 		}
 		writeUnknown(p, found.Doubts)
 	})
@@ -325,7 +325,7 @@ func (o *topicErase) writeRefusal(p *connect.Page, q eraser.Request, r eraser.Re
 		writeHits(p, r.Found)
 		p.Line("These keys have several types, and may belong to different things. Choose one, or repeat --key-type:")
 		for _, name := range r.Found.Types() {
-			p.Line("  `%s`", o.again(q.Topic).With("--key-type", name))
+			p.Line("  `%s`", o.again(q.Topic, o.allowsMissing).With("--key-type", name))
 		}
 	}
 	for _, key := range r.Missing {
@@ -353,7 +353,7 @@ func (o *topicErase) writeSimilarAdvice(p *connect.Page, r eraser.Result) {
 		return
 	}
 	writeSimilar(p, r.Similar)
-	erase := o.anew(r)
+	erase := o.again(r.Topic, o.mayLackKeys(r))
 	if len(r.Missing) > 0 {
 		erase = o.withDecoding(shell.Holdfast("topic erase", r.Topic))
 	}
@@ -367,10 +367,7 @@ func (o *topicErase) writeSimilarAdvice(p *connect.Page, r eraser.Result) {
 
 // writeNext prints the command with which to continue.
 func (o *topicErase) writeNext(p *connect.Page, r eraser.Result) {
-	next := o.anew(r)
-	if r.CutOff != 0 {
-		next = o.withKeys(r.Topic)
-	}
+	next := o.again(r.Topic, r.CutOff == 0 && o.mayLackKeys(r))
 	if r.NeedsDecoder {
 		next = next.With("--decode")
 	}
@@ -390,7 +387,7 @@ func (o *topicErase) writeAdvice(p *connect.Page, q eraser.Request, r eraser.Res
 		isLive := func(h *eraser.Hit) bool { return !h.IsDeleted }
 		if r.CutOff != 0 && slices.ContainsFunc(r.Hits, isLive) {
 			p.Line("A key that does not end with a tombstone was written again, and gets none with this cut-off. `%s` erases it too.",
-				o.anew(r))
+				o.again(r.Topic, o.mayLackKeys(r)))
 		}
 		return
 	}
@@ -407,24 +404,14 @@ func (o *topicErase) writeAdvice(p *connect.Page, q eraser.Request, r eraser.Res
 	}
 }
 
-// anew returns a first run with the same keys. Unless this run has refused them or only looked, they may be gone by then.
-func (o *topicErase) anew(r eraser.Result) shell.Command {
-	if r.Verdict == eraser.NotFound || r.Verdict == eraser.SeveralTypes || o.check && o.cutOff == "" {
-		return o.again(r.Topic)
-	}
-	return o.withKeys(r.Topic).With("--missing-ok")
+// mayLackKeys reports whether a first run after this one may find keys gone. It does not if this run has refused them, or only looked.
+func (o *topicErase) mayLackKeys(r eraser.Result) bool {
+	isUntouched := r.Verdict == eraser.NotFound || r.Verdict == eraser.SeveralTypes || o.check && o.cutOff == ""
+	return o.allowsMissing || !isUntouched
 }
 
-// again returns this command without its cut-off and --check.
-func (o *topicErase) again(topic string) shell.Command {
-	if o.allowsMissing {
-		return o.withKeys(topic).With("--missing-ok")
-	}
-	return o.withKeys(topic)
-}
-
-// withKeys returns the command with only the flags that select the keys.
-func (o *topicErase) withKeys(topic string) shell.Command {
+// again returns this command with only the flags that select the keys, and with --missing-ok if `allowsMissing`.
+func (o *topicErase) again(topic string, allowsMissing bool) shell.Command {
 	c := shell.Holdfast("topic erase", topic)
 	for _, key := range o.keys {
 		c = c.With("--key", key)
@@ -435,7 +422,11 @@ func (o *topicErase) withKeys(topic string) shell.Command {
 	if o.keyFile != "" {
 		c = c.With("--keys-file", o.keyFile)
 	}
-	return o.withDecoding(c)
+	c = o.withDecoding(c)
+	if allowsMissing {
+		c = c.With("--missing-ok")
+	}
+	return c
 }
 
 func (o *topicErase) withDecoding(c shell.Command) shell.Command {
