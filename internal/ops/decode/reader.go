@@ -148,9 +148,6 @@ func errNoRegistry(id schemalookup.ID) error {
 func (r *Reader) write(s schema, f frame) Result {
 	r.out.Reset()
 	result := Result{ID: f.id, Format: s.format(), Message: s.write(r.out, f), LongsAsStrings: r.out.LongsAsStrings}
-	if s, isJSON := s.(jsonSchema); isJSON {
-		result.Title = s.title
-	}
 	text, err := r.out.Finish()
 	switch {
 	case errors.Is(err, jsonout.ErrLimit):

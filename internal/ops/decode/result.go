@@ -42,8 +42,7 @@ type Result struct {
 	Outcome Outcome
 	ID      schemalookup.ID // ID is the schema id, or the zero value if the data has none.
 	Format  Format          // Format is empty if the schema is unknown.
-	Message string          // Message is the full name of the Protobuf message or Avro record, if any.
-	Title   string          // Title is the title of the JSON Schema, if any.
+	Message string          // Message is the full name of the Protobuf message or Avro record, or the JSON Schema's title, if any.
 	JSON    []byte          // JSON is the decoded data on one line. The caller owns the slice.
 	Cause   Cause           // Cause is set if Outcome is Undecoded.
 	// Err is the reason for the outcome Undecoded or Unavailable. For Unavailable, it is a

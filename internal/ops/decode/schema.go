@@ -74,10 +74,10 @@ type jsonSchema struct{ title string }
 
 func (jsonSchema) format() Format { return JSON }
 
-func (jsonSchema) write(w *jsonout.Writer, f frame) string {
+func (s jsonSchema) write(w *jsonout.Writer, f frame) string {
 	w.JSON(f.payload)
 	if w.LongsAsStrings {
 		w.QuoteLongNumbers()
 	}
-	return ""
+	return s.title
 }

@@ -180,7 +180,7 @@ func (m *matcher) match(ctx context.Context, r decode.Record) (match, error) {
 }
 
 func (m *matcher) matchDecoded(got decode.Result) (match, error) {
-	typeName := cmp.Or(got.Message, got.Title, string(got.Format))
+	typeName := cmp.Or(got.Message, string(got.Format))
 	isChosen := slices.Contains(m.types, typeName)
 	if len(m.types) > 0 && !isChosen && !got.LacksSchema {
 		return match{}, nil
@@ -198,7 +198,7 @@ func (m *matcher) matchDecoded(got decode.Result) (match, error) {
 		return match{}, fmt.Errorf("its type is unknown without schema %s, so set the registry, or add --key-type %s", got.ID, typeName)
 	}
 	// Without a type, nothing could tell {"order":7} from a renamed {"customer":7}.
-	if found.key == "" && cmp.Or(got.Message, got.Title) != "" {
+	if found.key == "" && got.Message != "" {
 		found = m.renamed(f)
 	}
 	found.typeName, found.schema = typeName, got.ID
