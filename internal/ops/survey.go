@@ -276,11 +276,11 @@ func (s *survey) markLackingListener(registered []kmsg.DescribeClusterResponseBr
 	}
 }
 
-// LiveBrokers returns the number of unfenced brokers, including brokers that are missing from the client's
-// metadata.
+// LiveBrokers returns the number of brokers that are not known to be out, including those that are missing from the client's
+// metadata. Without a controller, a dead broker is never fenced.
 func (s *survey) LiveBrokers() (count int) {
 	for _, b := range s.Brokers {
-		if !b.Fenced && !b.OnlyController {
+		if !b.State().IsOut() && !b.OnlyController {
 			count++
 		}
 	}

@@ -75,3 +75,12 @@ func TestExamineFenced_KeepsTheClientAwayFromAFrozenBroker(t *testing.T) {
 		t.Errorf("the broker is %s, and blocked: %t; want it unresponsive and blocked", b.State(), isAside)
 	}
 }
+
+func TestLiveBrokers_LeavesOutDeadBrokersThatNoControllerHasFenced(t *testing.T) {
+	var s survey
+	s.Brokers = []healthcheck.Broker{{ID: 1}, {ID: 2, Silent: io.EOF}, {ID: 3, Silent: healthcheck.ErrNoAnswer, Listens: true},
+		{ID: 4, Fenced: true}, {ID: 5, OnlyController: true}}
+	if got := s.LiveBrokers(); got != 1 {
+		t.Errorf("LiveBrokers() = %d, want 1", got)
+	}
+}
