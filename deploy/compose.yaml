@@ -10,7 +10,7 @@
 name: holdfast
 
 x-broker: &broker
-  image: ${HOLDFAST_IMAGE:-holdfast:0.8.0}
+  image: ${HOLDFAST_IMAGE:-holdfast:0.9.0}
   restart: unless-stopped
   # A broker hands its partitions over before it ends.
   stop_grace_period: 90s

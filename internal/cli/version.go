@@ -12,7 +12,7 @@ import (
 
 // Version is the number of this release, or that of the next one with "-dev". `holdfast
 // version`, the metric holdfast_info, archives, packages and images take it from here.
-const Version = "0.8.0"
+const Version = "0.9.0"
 
 // commit is what a release was built from. `make dist` sets it, because the bytes of a
 // release must not depend on the state of somebody's clone.
