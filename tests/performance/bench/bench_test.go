@@ -205,7 +205,7 @@ func TestOnlyMeasuredRowsAreReplaced(t *testing.T) {
 	}
 }
 
-// Reading the real page and writing it and its excerpts again changes nothing.
+// Reading the real page and writing it and the sizing guide again changes nothing.
 func TestThePagesAreReadAsTheyAreWritten(t *testing.T) {
 	page := filepath.Join(rig.Root(), resultsPage)
 	check := func(file string, write func(path string) error) {
@@ -220,9 +220,7 @@ func TestThePagesAreReadAsTheyAreWritten(t *testing.T) {
 	for _, brokers := range []int{1, 3} {
 		check(resultsPage, newReport(options{}, &field{brokers: brokers}, nil).writePage)
 	}
-	for file, format := range excerpts {
-		check(file, func(path string) error { return writeExcerpt(page, path, format) })
-	}
+	check(sizingGuide, func(path string) error { return writeSizing(page, path) })
 }
 
 func sectionOf(r *report) section {
@@ -233,33 +231,12 @@ func sectionOf(r *report) section {
 	return s
 }
 
-func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
-	text := readmeTable(sectionOf(measured(t, 3, 7)))
-	for _, h := range headlines {
-		cells := " | 7 | 1 |"
-		if h.label == memoryLabel {
-			cells = " | 2.33 | 0.333 |"
-		}
-		if !strings.Contains(text, "| "+h.name+cells) {
-			t.Errorf("the README would lack %q:\n%s", h.name, text)
-		}
-	}
-}
-
-func TestReadme_ShowsTheLargestLossOfEachKind(t *testing.T) {
-	s := sectionOf(measured(t, 3, 1, "cloud1m", "lat1k", "lz4large", "zstdlarge", "history"))
-	without := readmeTable(s)
-	for _, c := range []struct{ row, label, ours string }{
-		{"lz4large", rateLabel, "0.9"}, {"history", rateLabel, "0.7 (0.1–2)"}, {"zstdlarge", rateLabel, "5"},
-		{"lz4large", cpuLabel, "0.2"}, {"zstdlarge", cpuLabel, "1.05"}, {"lat1k", "produce p50, ms", "1,200"},
-	} {
-		s[c.row].results(c.label)[0].cells[ourTitle] = c.ours
-	}
-	got := readmeTable(s)
-	for _, want := range []string{"from the disk, MB/s | 0.7 | 1 |", "a second, ms | 1,200 | 1 |",
-		"zstd, 6 partitions, CPU seconds per GB | 1.05 | 1 |"} {
-		if !strings.Contains(got, want) || strings.Count(got, "\n") != strings.Count(without, "\n")+1 {
-			t.Errorf("the README has\n%s\nwant one row beside the headlines, and %q", got, want)
+func TestWriteRows_RunOnKafkaWithFsync(t *testing.T) {
+	flushed := &system{name: "kafkaf", maker: apacheKafka}
+	for _, r := range table() {
+		writes := r.args != nil && r.args[0] != "cons" && !r.alone() && !r.compacts
+		if writes && !r.measures(flushed) {
+			t.Errorf("%s does not run on Kafka with fsync", r.name)
 		}
 	}
 }
@@ -378,7 +355,7 @@ func TestWarmUpEndsWhenKafkaHasLevelled(t *testing.T) {
 func TestSizingHasTheFiguresOfCloudVolumes(t *testing.T) {
 	page, guide := filepath.Join(t.TempDir(), "page.md"), filepath.Join(t.TempDir(), "guide.md")
 	err := errors.Join(measured(t, 3, 7, "cloudlat1k").writePage(page), measured(t, 3, 58, "cloud16k100").writePage(page),
-		writeExcerpt(page, guide, sizingTable))
+		writeSizing(page, guide))
 	b, _ := os.ReadFile(guide)
 	for _, want := range []string{"| produce p99 7 ms, produce p50 7 ms |", "100 partitions | cloud | 58 MB/s, 58 CPU seconds per GB |"} {
 		if err != nil || !strings.Contains(string(b), want) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -150,7 +151,8 @@ func (l *cacheLimit) fill(ctx context.Context) (err error) {
 	return await(ctx, func(context.Context) error { return errors.Join(l.readFiller(), l.checkFilled()) })
 }
 
-// readFiller reads as many bytes as the cgroup has free.
+// readFiller reads as many bytes as the cgroup has free. It uses all processors, because the first use of a page takes
+// so long on a virtual machine that this is most of the time between two loads.
 func (l *cacheLimit) readFiller() error {
 	limit, errLimit := l.number(l.limit, firstNumber)
 	used, errUsed := l.number(l.used, firstNumber)
@@ -158,10 +160,15 @@ func (l *cacheLimit) readFiller() error {
 	if err := errors.Join(errLimit, errUsed, l.filler.Truncate(l.fillerAt+free)); err != nil {
 		return err
 	}
-	part := io.NewSectionReader(l.filler, l.fillerAt, free)
-	l.fillerAt += free
-	_, err := io.Copy(io.Discard, part)
-	return err
+	var readers sync.WaitGroup
+	errs := make([]error, runtime.NumCPU())
+	for i := range errs {
+		part := io.NewSectionReader(l.filler, l.fillerAt, free/int64(len(errs)))
+		l.fillerAt += part.Size()
+		readers.Go(func() { _, errs[i] = io.Copy(io.Discard, part) })
+	}
+	readers.Wait()
+	return errors.Join(errs...)
 }
 
 // checkFilled returns an error unless nine tenths of the size of the cache are in use.

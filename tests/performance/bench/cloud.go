@@ -31,7 +31,7 @@ func cloudRows() []row {
 	}
 	latency := func(name, rate string, partitions int) row {
 		r := openLoop(name, rate, nil)
-		r.title, r.partitions, r.figures = r.title+", "+partitionWords(partitions), partitions, r.figures[:2]
+		r.title, r.partitions, r.figures = r.title+", "+partitionWords(partitions), partitions, r.figures[:3]
 		return r
 	}
 	large := rate("cloud1m", "writes in batches of 1 MB", 6, strings.Fields("prod -size 1024 -batch 1000000 -linger 5ms"))

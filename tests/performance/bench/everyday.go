@@ -12,7 +12,7 @@ import (
 )
 
 // withLimit lists the systems for benchmarks in which Holdfast without fsync ("cached") serves as the upper bound.
-var withLimit = []string{"holdfast", "cached", "kafka"}
+var withLimit = []string{"holdfast", "cached", "kafka", "kafkaf"}
 
 // everydayRows returns benchmarks that resemble production use: several workloads at once, or one directly after
 // another.
@@ -21,7 +21,7 @@ func everydayRows() []row {
 	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
 		{"end to end p99", "e2e.p99", "ms", nil}}
 	rows := []row{
-		historyRow(),
+		historyRow(), historyOverTLS(),
 		{name: "latafter", title: "latency of writing 10,000 records of 1 KiB a second, right after a burst of writes at full " +
 			"speed", figures: latency,
 			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"),
@@ -35,11 +35,14 @@ func everydayRows() []row {
 				"read", "", noLower}}},
 	}
 	for i := range rows {
-		rows[i].brokers, rows[i].partitions, rows[i].systems = []int{3}, 6, withLimit
+		rows[i].brokers, rows[i].partitions = []int{3}, 6
+		if rows[i].systems == nil {
+			rows[i].systems = withLimit
+		}
 	}
 	return append(rows,
 		row{name: "sync500", title: "500 producers write records of 100 B to 500 partitions, and wait for each acknowledgement",
-			brokers: []int{3}, partitions: 500, systems: defaults, args: strings.Fields("sync -clients 500 -size 100 -warm 5s"),
+			brokers: []int{3}, partitions: 500, systems: withFsync, args: strings.Fields("sync -clients 500 -size 100 -warm 5s"),
 			figures: []figure{{"requests/s", "req/s", "", noLower}, {"CPU µs per request", "brokerCPUus/req", "", noHigher}}})
 }
 

@@ -28,6 +28,13 @@ func historyRow() row {
 		}}
 }
 
+func historyOverTLS() row {
+	r := historyRow()
+	r.name, r.title, r.tls, r.systems = "tlshistory", "read throughput over TLS on 600 MB from disk", true, defaults
+	r.figures[1].floors = floors{3: {most("kafka", 0.5)}}
+	return r
+}
+
 // readHistory fills a topic, reads it historyReads times, and returns the read with the median rate.
 func (r row) readHistory(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
 	old, busy := topic+"-old", topic+"-busy"
@@ -68,8 +75,12 @@ func (r row) readAfterBurst(ctx context.Context, f *field, s *system, old, busy 
 	if _, err := evict(s.dir, old); err != nil {
 		return measurement{}, err
 	}
+	args := r.args
+	if r.tls {
+		args = s.overTLS(args)
+	}
 	compiled, began := s.compilerSeconds(), time.Now()
-	line, err := f.kbenchOn(ctx, s, old, r.partitions, r.args)
+	line, err := f.kbenchOn(ctx, s, old, r.partitions, args)
 	m := parse(line)
 	if s.maker == apacheKafka {
 		m.values[compilerKey] = max(0, s.compilerSeconds()-compiled) / time.Since(began).Seconds()

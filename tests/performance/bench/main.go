@@ -2,9 +2,9 @@
 // warmed-up Apache Kafka (its default, and with an fsync for every append) and of
 // the limit brokers of kbench, the load generator beside it, in alternating blocks.
 // The first rows are loaded by Kafka's own tools and by kcat (clients.go), the others by kbench.
-// It replaces the rows that it has measured in docs/reference/performance.md, the README, the sizing guide and
+// It replaces the rows that it has measured in docs/reference/performance.md, the sizing guide and
 // docs/reference/plots, and writes everything that it measured to bin/bench. Figures of a single block, and those of
-// a Kafka whose warm-up was cut short, are only there.
+// a Kafka whose warm-up was cut short, are only there. `make gen` then copies the README's figures from the page.
 //
 //	go run ./tests/performance/bench                         everything, five blocks
 //	go run ./tests/performance/bench -brokers 3 -blocks 3 -dur 2s
@@ -68,14 +68,14 @@ func main() {
 	brokers := flag.String("brokers", "1,3", "brokers of each system: 1, 3 or both, one after the other")
 	rowList := flag.String("rows", "", "comma-separated rows; all when empty")
 	systemList := flag.String("systems", "",
-		"comma-separated systems (holdfast, trusted, cached, kafka, kafkaf, kafkatls, l1, l1f, l1j, l3, l3f, l3j); all when empty")
+		"comma-separated systems (holdfast, trusted, cached, allow, kafka, kafkaf, kafkatls, l1, l1f, l1j, l3, l3f, l3j); all when empty")
 	flag.IntVar(&o.blocks, "blocks", 5, "blocks; each system runs once in each")
 	flag.DurationVar(&o.dur, "dur", 3*time.Second, "length of one measurement")
 	flag.DurationVar(&o.last, "last", 30*time.Second, "length of a measurement of a sustained load; each half of the row cold has a third")
 	flag.DurationVar(&o.lead, "lead", 10*time.Second, "load before each measurement of a sustained load")
 	flag.IntVar(&o.idle, "idle", idleDefault(), "partitions that nobody uses in the row idle")
 	flag.IntVar(&o.topics, "topics", 10_000, "topics in the row console; it has a tenth as many groups")
-	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; other clients and replays are in proportion")
+	flag.IntVar(&o.records, "records", 300_000, "records of one run of Kafka's producer tool; other fixed loads are in proportion")
 	flag.DurationVar(&o.rest, "rest", time.Minute, "how long the brokers of these rows rest; then they are watched for a part of that")
 	flag.DurationVar(&o.warm, "warm", warmMax, "limit for the warm-up of Apache Kafka, which ends when it gets no faster")
 	flag.DurationVar(&o.commit, "commit", 5*time.Minute, "limit for each commit row, which ends by itself after ten wraps of the journal")
@@ -240,10 +240,7 @@ func (r *report) write() error {
 	if err != nil || r.o.out != resultsPage {
 		return err
 	}
-	for file, format := range excerpts {
-		err = errors.Join(err, writeExcerpt(page, filepath.Join(rig.Root(), file), format))
-	}
-	return err
+	return writeSizing(page, filepath.Join(rig.Root(), sizingGuide))
 }
 
 // all measures first what starts brokers of its own, while nothing else runs, and then the loads.

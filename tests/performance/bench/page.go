@@ -14,7 +14,27 @@ import (
 // This file writes the benchmark tables of the manual. The tables show the medians of Holdfast, of Apache Kafka,
 // and of the limit broker (a minimal reference server) that fsyncs as Holdfast does. The full report also has the
 // other systems, the thresholds, and the results that are too uncertain for the manual. A run replaces the results
-// of the benchmarks that it has measured, and keeps the others.
+// of the benchmarks that it has measured, and keeps the others. tools/reference reads the README's figures from
+// these tables, by their titles and labels.
+
+// The column titles of the systems.
+const (
+	ourTitle        = "Holdfast"
+	trustedTitle    = "Holdfast without encryption"
+	kafkaTitle      = "Kafka without fsync"
+	kafkaFsyncTitle = "Kafka with fsync"
+	kafkaTLSTitle   = "Kafka with TLS"
+)
+
+// The labels of the figures that many rows share.
+const (
+	rateLabel     = "MB/s"
+	readLabel     = "MB/s read by all groups"
+	cpuLabel      = "CPU seconds per GB"
+	memoryLabel   = "memory, MB"
+	coresLabel    = "cores used by the brokers"
+	compilerLabel = "cores used by JIT compilers"
+)
 
 // reportOnly lists the metrics that are left out of the manual, because they describe the length of a run and not a
 // broker's speed.
@@ -288,22 +308,6 @@ func cutPage(path string, brokers int) (head, text, tail string, err error) {
 	}
 	return head + start, text, end + tail, nil
 }
-
-// writeExcerpt replaces the generated section of `file` with what `format` makes of the three-broker results in `page`.
-func writeExcerpt(page, file string, format func(section) string) error {
-	_, figures, _, err := cutPage(page, 3)
-	if err != nil {
-		return err
-	}
-	head, _, tail, err := cutPage(file, 3)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(file, []byte(head+format(readSection(figures))+tail), 0o644)
-}
-
-// excerpts has the files, below the repository's root, that repeat some results.
-var excerpts = map[string]func(section) string{"README.md": readmeTable, "docs/guide/sizing.md": sizingTable}
 
 // writePage merges this run's results into the generated section of the file, and creates the file if necessary.
 func (r *report) writePage(path string) error {

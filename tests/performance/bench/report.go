@@ -198,6 +198,9 @@ func (r *report) cell(row row, fig figure, s *system) string {
 	if ratios := r.against(row, fig, s.name, floor{against: "kafka"}); len(ratios) > 0 {
 		text += "; ÷ Kafka: " + spread(ratios)
 	}
+	if ratios := r.against(row, fig, s.name, floor{against: "kafkaf"}); len(ratios) > 0 {
+		text += "; ÷ Kafka with fsync: " + spread(ratios)
+	}
 	if ratios := r.against(row, fig, "holdfast", floor{against: s.name}); s.maker == otherBuild && len(ratios) > 0 {
 		text += "; ours: " + spread(ratios) + " times that"
 	}

@@ -50,6 +50,9 @@ type row struct {
 	commit     int  // partitions written in each round, or 0
 	once       bool // in the last block only: its partitions weigh on no earlier row
 
+	// job measures a fixed amount of work, whose size is in proportion to -records.
+	job func(ctx context.Context, f *field, s *system, topic string) (measurement, error)
+
 	// coordinated is a load on a coordinator, which runs for so long if it does not end by itself.
 	coordinated func(ctx context.Context, s *system, topic string, d time.Duration) (measurement, error)
 }
@@ -126,6 +129,8 @@ var inTheClear = floor{against: "holdfast", inRow: "prod1k", least: 0.8}
 var (
 	readers  = []string{"holdfast", "kafka", "l1"}
 	defaults = []string{"holdfast", "kafka"}
+	// withFsync are the systems that every load of writes runs on.
+	withFsync = []string{"holdfast", "kafka", "kafkaf"}
 	// likeJava has the batches of the Java client. Like it, kbench keeps five requests in flight to each broker.
 	likeJava  = []string{"prod", "-size", "1024", "-batch", "16384", "-linger", "5ms"}
 	oneInTurn = []string{"sync", "-clients", "1", "-size", "100"}
@@ -141,9 +146,9 @@ func table() []row {
 		javaLatency.row(1), javaLatency.row(6), javaLatency.row(100),
 		kcatProducer.row(1), kcatProducer.row(6), kcatProducer.row(100),
 		smallBatches(1), smallBatches(6),
-		{name: "prod16k100", title: "write throughput with producer batches of 16 KB, 100 partitions", leads: true,
+		{name: "prod16k100", title: "1 producer writes batches of 16 KB, 100 partitions", leads: true, lasting: true,
 			partitions: 100, systems: withLimit, args: likeJava,
-			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
+			figures: []figure{{rateLabel, "MB/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
 		{name: "prodlz4", title: "write throughput with keys and lz4, 100 partitions", leads: true,
 			partitions: 100, systems: withLimit, args: append(slices.Clone(likeJava), "-keys", "100000", "-codec", "lz4"),
 			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
@@ -235,10 +240,10 @@ func table() []row {
 			"and a consumer offset"),
 		{name: "members", title: "1,000 members form a group, consumer protocol", brokers: []int{3}, once: true, systems: defaults,
 			coordinated: formGroup, figures: []figure{{"until each has its partition", "seconds", "s", floors{3: {most("kafka", 1)}}}}},
-		{name: "consumers", title: "1,000 consumers of 100 partitions, 200/s of 1 KiB", partitions: 100, systems: defaults,
+		{name: "consumers", title: "1,000 consumers of 100 partitions, 200/s of 1 KiB", partitions: 100, systems: withFsync,
 			args:    []string{"lat", "-rate", "200", "-size", "1024", "-readers", "1000", "-warm", "3s"},
 			figures: crowdFigures("end to end p99", "e2e.p99")},
-		{name: "connections", title: "10,000 connections beside 2,000/s of 1 KiB", partitions: 6, systems: defaults,
+		{name: "connections", title: "10,000 connections beside 2,000/s of 1 KiB", partitions: 6, systems: withFsync,
 			args:    []string{"lat", "-rate", "2000", "-size", "1024", "-conns", "10000"},
 			figures: crowdFigures("produce p99", "produce.p99")},
 		{name: "cold", title: "2,000/s of 1 KiB beside a catch-up reader", cold: true, partitions: 6, systems: withLimit,
@@ -273,19 +278,28 @@ func table() []row {
 
 // localRows returns further loads of three brokers that share a local disk.
 func localRows() []row {
-	rate := figure{rateLabel, "MB/s", "", nil}
+	rate, cost := figure{rateLabel, "MB/s", "", nil}, figure{cpuLabel, "brokerCPUs/GB", "", nil}
 	compressed := func(codec string) row {
 		return row{name: codec + "large", title: "writes in batches of 1 MB with " + codec + ", 6 partitions",
 			about:   "MB and GB count the uncompressed lines of text.",
-			brokers: []int{3}, partitions: 6, systems: defaults, args: strings.Fields("prod -size 1024 -linger 5ms -codec " + codec),
+			brokers: []int{3}, partitions: 6, systems: withFsync, args: strings.Fields("prod -size 1024 -linger 5ms -codec " + codec),
 			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", floors{3: {most("kafka", 0.9)}}}}}
 	}
 	written := figure{"bytes written to the disk per byte produced", "diskBytes/byte", "", nil}
 	return []row{compressed("lz4"), compressed("zstd"),
 		{name: "local16k100", title: "8 producers write batches of 16 KB, 100 partitions", brokers: []int{3}, lasting: true,
 			about:      "about 3 bytes per byte produced mean that Kafka, too, wrote all three replicas to the disk during the round.",
-			partitions: 100, systems: []string{"holdfast", "kafka", "kafkaf"}, args: append(slices.Clone(likeJava), "-clients", "8"),
-			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", nil}, written}},
+			partitions: 100, systems: withFsync, args: append(slices.Clone(likeJava), "-clients", "8"),
+			figures: []figure{rate, cost, written}},
+		{name: "prod900k", title: "writes of records of 900 KB, 6 partitions", brokers: []int{3}, lasting: true, partitions: 6,
+			systems: withFsync, args: strings.Fields("prod -size 900000"), figures: []figure{rate, cost}},
+		{name: "acks1", title: "1 producer writes records of 100 B with `acks=1`, and waits for each acknowledgement", brokers: []int{3},
+			partitions: 6, systems: append(slices.Clone(withFsync), "allow"), args: append(slices.Clone(oneInTurn), "-acks1"),
+			figures: []figure{
+				{"p50", "p50", "µs", nil}, {"p99", "p99", "µs", nil},
+				{"requests/s", "req/s", "", nil}, {"CPU µs per request", "brokerCPUus/req", "", nil},
+			}},
+		catchUpRow(), compactionCostRow(),
 	}
 }
 
@@ -293,7 +307,8 @@ func localRows() []row {
 func smallBatches(partitions int) row {
 	return row{name: fmt.Sprint("prod16k", partitions), title: "write throughput with producer batches of 16 " +
 		"KB, " + partitionWords(partitions), leads: true,
-		partitions: partitions, args: append(slices.Clone(likeJava), "-warm", "2s"), systems: []string{"holdfast", "kafka", "l1j", "l3j"},
+		partitions: partitions, args: append(slices.Clone(likeJava), "-warm", "2s"),
+		systems: append(slices.Clone(withFsync), "l1j", "l3j"),
 		figures: []figure{
 			{"records/s", "msgs/s", "", floors{3: {least("l3j", 0.9)}}},
 			{"CPU seconds per GB", "brokerCPUs/GB", "", floors{3: {most("l3j", 1.3)}}},
@@ -308,6 +323,7 @@ func openLoop(name, rate string, p99 floors, brokers ...int) row {
 		figures: []figure{
 			{"produce p99", "produce.p99", "ms", p99},
 			{"produce p50", "produce.p50", "ms", nil},
+			{coresLabel, "brokerCPU", "", nil},
 			{"end to end p99", "e2e.p99", "ms", nil},
 		}}
 }
@@ -408,7 +424,7 @@ const noiseMax = 0.25
 func (m measurement) String() string {
 	var parts []string
 	for k, v := range m.values {
-		parts = append(parts, fmt.Sprintf("%s=%g", k, v))
+		parts = append(parts, fmt.Sprintf("%s=%.7g", k, v))
 	}
 	slices.Sort(parts)
 	if m.noisy {
@@ -442,6 +458,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.rests {
 		return r.compactedAtRest(ctx, f, s)
+	}
+	if r.job != nil {
+		return r.job(ctx, f, s, topic)
 	}
 	if r.compacts {
 		return r.compaction(ctx, f, s, topic)

@@ -142,7 +142,9 @@ func everybody(brokers int) []*system {
 	cached := &system{name: "cached", title: "Holdfast without fsync", encrypts: true,
 		configs: map[string]string{"durability": "page-cache"}}
 	trusted := &system{name: "trusted", title: trustedTitle, rows: []string{"cloud1m", "cloud16k100"}}
-	return append(slices.Insert(all, 1, trusted, cached),
+	allow := &system{name: "allow", title: "Holdfast with `acks.policy=allow`", encrypts: true, rows: []string{"acks1"},
+		configs: map[string]string{"acks.policy": "allow"}}
+	return append(slices.Insert(all, 1, trusted, cached, allow),
 		&system{name: "kafkatls", title: kafkaTLSTitle, maker: apacheKafka, encrypts: true, rows: []string{"cloud1m"}},
 		limit("", "page cache", "file"), limit("f", "fsync", "fsync"), limit("j", "journal", "journal", "prod16k1", "prod16k6", "sync32"))
 }

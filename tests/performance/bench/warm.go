@@ -15,7 +15,8 @@ import (
 // warmUp is a workload that makes Apache Kafka's JVM compile the code paths that some benchmarks use.
 type warmUp struct {
 	client *client
-	args   string // args are the arguments for kbench. They are used if `client` is nil.
+	job    string // job names a row whose job runs at a fraction of its size.
+	args   string // args are the arguments for kbench. They are used without a client or a job.
 	tls    bool
 	// partitions replaces warmPartitions if it is not 0.
 	partitions int
@@ -32,12 +33,16 @@ func (r row) warmUps() []warmUp {
 	switch {
 	case r.client != nil:
 		return []warmUp{{client: r.client}}
-	case r.replay != 0:
-		return []warmUp{{args: "prod -size 1024 -linger 5ms -groups 1"}, reading}
+	case r.job != nil:
+		return []warmUp{{job: r.name}}
+	case r.replay != 0 || r.history && r.tls:
+		return []warmUp{{args: "prod -size 1024 -linger 5ms -groups 1", tls: r.tls}, {args: reading.args}}
 	case r.alone() || r.args == nil:
 		return nil
 	case r.args[0] == "prod":
 		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls, partitions: r.partitions, topicCodec: r.topicCodec}}
+	case slices.Contains(r.args, "-acks1"):
+		return []warmUp{{args: "sync -clients 32 -size 1024 -acks1"}}
 	case r.args[0] == "sync":
 		return []warmUp{{args: "sync -clients 32 -size 1024"}}
 	case slices.Contains(r.args, "-groups"):
@@ -45,7 +50,7 @@ func (r row) warmUps() []warmUp {
 	case r.args[0] == "lat" && !r.cold && !r.compacts && r.fill == nil:
 		return []warmUp{reading}
 	default: // The benchmark fills a topic first, so produce needs a warm-up too.
-		return []warmUp{{args: "prod -size 1024 -linger 5ms", tls: r.tls}, reading}
+		return []warmUp{{args: "prod -size 1024 -linger 5ms", tls: r.tls, partitions: warmPartitions}, reading}
 	}
 }
 
@@ -61,9 +66,10 @@ func warmUpsOf(rows []row, peers []*system) (all []warmUp) {
 	return all
 }
 
-// warmStep is how long each workload runs in one warm-up pass. The coordinator warm-up has no passes, and runs for
-// at most warmCoordinatorsMax.
+// The workloads of one warm-up pass share warmPassTime, but each runs for between half a warmStep and a whole one. The
+// coordinator warm-up has no passes, and runs for at most warmCoordinatorsMax.
 const (
+	warmPassTime        = time.Minute
 	warmStep            = 10 * time.Second
 	warmCoordinatorsMax = 4 * time.Minute
 )
@@ -132,21 +138,23 @@ func (r *report) bestRound(row row, fig figure, name string) (best float64, coun
 }
 
 // warmPass runs each workload once, and returns the geometric mean of their speeds, or 0 if the pass is incomplete.
-// A system that shares its JVMs with an earlier one runs a single workload in the first pass, so that the compiler
+// A system that shares its JVMs with an earlier one runs a single workload, another in each pass, so that the compiler
 // sees its code paths.
 func (f *field) warmPass(ctx context.Context, peers []*system, rows []row, pass int, end time.Time) (float64, error) {
 	var logs []float64
 	var failure error
 	for k, s := range peers {
 		isShared := slices.ContainsFunc(peers[:k], func(earlier *system) bool { return earlier.cluster == s.cluster })
-		for i, load := range warmUpsOf(rows, []*system{s}) {
-			if isShared && (pass > 0 || i > 0) {
-				break
+		loads := warmUpsOf(rows, []*system{s})
+		for i, load := range loads {
+			if isShared && i != pass%len(loads) {
+				continue
 			}
 			if time.Now().After(end) {
 				return 0, nil
 			}
-			speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, pass, i))
+			step := max(warmStep/2, min(warmStep, warmPassTime/time.Duration(len(loads))))
+			speed, err := load.run(ctx, f, s, fmt.Sprintf("warm-%s-%d-%d", s.name, pass, i), step)
 			if ctx.Err() != nil {
 				return 0, errInterrupted
 			}
@@ -187,8 +195,8 @@ func (c *cluster) compilerSeconds() (seconds float64) {
 }
 
 // run runs the warm-up workload once, and returns its throughput. For a fixed-rate workload, it returns the inverse
-// of the median latency instead.
-func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (speed float64, err error) {
+// of the median latency instead, and for a job the MB per CPU second.
+func (w warmUp) run(ctx context.Context, f *field, s *system, topic string, d time.Duration) (speed float64, err error) {
 	if err := f.switchTo(ctx, s); err != nil {
 		return 0, err
 	}
@@ -196,7 +204,17 @@ func (w warmUp) run(ctx context.Context, f *field, s *system, topic string) (spe
 		m, err := w.client.measure(ctx, f, s, topic, warmPartitions)
 		return m.values["msgs/s"], err
 	}
-	args := append(strings.Fields(w.args), "-warm", "0s", "-dur", warmStep.String())
+	if w.job != "" {
+		rows, err := chosen([]string{w.job}, f.brokers)
+		if err != nil {
+			return 0, err
+		}
+		small := *f
+		small.o.records /= 4
+		m, err := rows[0].measure(ctx, &small, s, topic)
+		return m.values["MB/cpu"], err
+	}
+	args := append(strings.Fields(w.args), "-warm", "0s", "-dur", d.String())
 	if w.tls {
 		args = s.overTLS(args)
 	}

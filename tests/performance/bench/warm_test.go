@@ -45,10 +45,6 @@ func TestWarmUp_DecidesWhichRoundOfKafkaCounts(t *testing.T) {
 		if page := (section{row.name: e}).text(3); strings.Contains(page, "best round") == r.f.levelled {
 			t.Errorf("%s: the page says:\n%s", name, page)
 		}
-		readme, wantsWarning := readmeTable(section{row.name: e}), c.rate != "" && !r.f.levelled
-		if strings.Contains(readme, "still getting faster") != wantsWarning {
-			t.Errorf("%s: want a warning %t, but the README says:\n%s", name, wantsWarning, readme)
-		}
 	}
 }
 
@@ -81,5 +77,17 @@ func TestTopicCodec_KeepsTheOtherSettings(t *testing.T) {
 	got := s.withTopicCodec("zstd").withRetention().configs
 	if got["compression.type"] != "zstd" || got["flush.messages"] != "1" || len(s.configs) != 1 {
 		t.Errorf("the topic has %v, and the system %v", got, s.configs)
+	}
+}
+
+func TestWarmUps_CoverJobsAndAcks(t *testing.T) {
+	rows, err := chosen([]string{"prod1k", "history", "tlshistory", "acks1", "catchup", "compactcost"}, 3)
+	want := []warmUp{
+		{args: "prod -size 1024 -linger 5ms", partitions: 6}, {args: "lat -rate 10000 -size 1024"},
+		{args: "prod -size 1024 -linger 5ms -groups 1", tls: true}, {args: "sync -clients 32 -size 1024 -acks1"},
+		{job: "catchup"}, {job: "compactcost"},
+	}
+	if got := warmUpsOf(rows, []*system{{name: "kafka", maker: apacheKafka}}); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the warm-ups are %+v (%v), want %+v", got, err, want)
 	}
 }

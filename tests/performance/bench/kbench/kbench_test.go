@@ -145,3 +145,20 @@ func TestTrim(t *testing.T) {
 		t.Errorf("the file begins at %d, want %d; %v", first, keepStep, err)
 	}
 }
+
+// Batches that are sent again have as many records as their headers say, so a consumer reads exactly what was written.
+func TestPrecompressedBatchesAreReadBack(t *testing.T) {
+	for _, codec := range []string{"lz4", "zstd"} {
+		o, err := parseOptions("prod", []string{"-addr", start(t, "-mode", modeFile), "-parts", "2", "-warm", "0s",
+			"-total", "2000", "-size", "1000", "-batch", "16384", "-codec", codec})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if line, err := produce(t.Context(), o); err != nil || !strings.Contains(line, " errs=0 ") {
+			t.Fatalf("%s: prod says %q, want no errors; %v", codec, line, err)
+		}
+		if line, err := consume(t.Context(), o); err != nil || !strings.Contains(line, " MB=2 ") {
+			t.Errorf("%s: cons says %q, want 2 MB; %v", codec, line, err)
+		}
+	}
+}

@@ -17,7 +17,7 @@
 // groups or recovery. It shows what the machine allows.
 //
 // Files: options.go (flags and clients), meter.go (processor time, disk writes), series.go (a figure for each
-// second), prod.go, cons.go, sync.go and lat.go (one load each), crowd.go (many connections), groups.go;
+// second), prod.go, cons.go, sync.go and lat.go (one load each), precompress.go, crowd.go (many connections), groups.go;
 // broker.go (start of a limit broker), disk.go, journal.go and keep.go
 // (its files), commit.go (what is committed), replicate.go (leader and follower), conn.go,
 // answer.go and fetch.go (its clients).

@@ -25,7 +25,7 @@ type options struct {
 	codec             kgo.CompressionCodec
 	partitionBytes    int
 	keys              int
-	create            bool
+	create, leaderAck bool
 	replicas          int
 	partitions        int
 	clients           int
@@ -56,6 +56,7 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.StringVar(&o.pids, "pids", "", "processes whose time and memory are measured, separated by commas")
 	f.StringVar(&o.disks, "disks", "", "block devices whose writes are counted, as /proc/diskstats names them, separated by commas")
 	codec := f.String("codec", "none", "compression of the producer's batches: none, gzip, snappy, lz4 or zstd")
+	f.BoolVar(&o.leaderAck, "acks1", false, "write with acks=1, and therefore without idempotence")
 	f.IntVar(&o.partitionBytes, "partition-bytes", fetchPartition, "most bytes of one partition in a response to cons")
 	f.IntVar(&o.keys, "keys", 0, "distinct keys of the records of prod or lat, which choose their partitions; 0: no keys")
 	f.IntVar(&o.clients, "clients", 1, "clients, each with connections of its own")
@@ -103,12 +104,17 @@ func reach(addr, ca string) ([]kgo.Opt, error) {
 // with adds to how the brokers are reached.
 func (o options) with(more ...kgo.Opt) []kgo.Opt { return slices.Concat(o.reach, more) }
 
-// producer are the options of a client that writes: acks=all, idempotent, uncompressed without -codec.
+// producer are the options of a client that writes: by default with acks=all, idempotent and uncompressed.
 func (o options) producer() []kgo.Opt {
-	return o.with(
+	opts := o.with(
 		kgo.DefaultProduceTopic(o.topic), kgo.ProducerBatchMaxBytes(int32(o.batch)), kgo.ProducerLinger(o.linger),
-		kgo.ProducerBatchCompression(o.codec), kgo.MaxBufferedRecords(100_000), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(o.codec), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.MaxBufferedRecords(min(100_000, 1+(128<<20)/o.size)),
 	)
+	if o.leaderAck {
+		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+	}
+	return opts
 }
 
 func (o options) createTopic(ctx context.Context) error {

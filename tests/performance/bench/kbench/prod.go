@@ -15,12 +15,15 @@ const (
 	totalMax = 2 * time.Minute
 	// totalLook is how often it is looked whether all is there.
 	totalLook = 2 * time.Millisecond
+	// distinctBytes bounds the values that a writer prepares and then repeats.
+	distinctBytes = 4 << 20
 )
 
 // writer is one client that writes as fast as its buffer empties.
 type writer struct {
 	cl            *kgo.Client
 	keys, values  [][]byte
+	timestamp     time.Time // of all records; zero: the time at which each is written
 	records       sync.Pool
 	acked, failed *atomic.Int64
 }
@@ -39,7 +42,7 @@ func (w *writer) done(r *kgo.Record, err error) {
 func (w *writer) write(ctx context.Context, total int64) {
 	for i := int64(0); ctx.Err() == nil && (total == 0 || i < total); i++ {
 		r := w.records.Get().(*kgo.Record)
-		r.Value = w.values[i%int64(len(w.values))]
+		r.Value, r.Timestamp = w.values[i%int64(len(w.values))], w.timestamp
 		if len(w.keys) > 0 {
 			r.Key = w.keys[i%int64(len(w.keys))]
 		}
@@ -72,14 +75,21 @@ func produce(ctx context.Context, o options) (string, error) {
 			}
 		})
 	}
-	keys, values := recordKeys(o.keys), texts(o.size, 1024)
+	opts, err := o.precompressed()
+	if err != nil {
+		return "", err
+	}
+	keys, values := recordKeys(o.keys), texts(o.size, min(1024, 1+distinctBytes/o.size))
 	for range o.clients {
-		cl, err := kgo.NewClient(o.producer()...)
+		cl, err := kgo.NewClient(opts...)
 		if err != nil {
 			return "", err
 		}
 		w := &writer{cl: cl, keys: keys, values: values, acked: &acked, failed: &failed,
 			records: sync.Pool{New: func() any { return new(kgo.Record) }}}
+		if o.codec != kgo.NoCompression() {
+			w.timestamp = time.Now()
+		}
 		clients.Go(func() { w.write(writing, o.total) })
 	}
 	each := make(chan series, 1)
