@@ -15,7 +15,7 @@ const (
 	proofPath  = "docs/reference/proof.md"
 
 	// The README has two generated parts. Each lies between its own first mark and the next figuresEnd.
-	lossesBegin = "<!-- make gen copies these figures from the proof's page -->\n\n"
+	tableBegin  = "<!-- make gen copies these figures from the pages of the proof and the benchmark -->\n\n"
 	pausesBegin = "<!-- make gen copies these pauses from the proof's page -->\n\n"
 	figuresEnd  = "\n<!-- end of the figures -->"
 )
@@ -45,10 +45,8 @@ func provenFigure(proof, promise, label string) (string, error) {
 
 const (
 	tableHead = "| | Holdfast | Kafka's defaults | Kafka with fsync |\n|---|--:|--:|--:|\n"
-	lossPart  = tableHead + "| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n\n" +
-		"In [this test](docs/reference/proof.md), a client uses `acks=all`, and all three brokers lose power after every 50 s of writes. " +
-		"Kafka loses the last 15 s of writes, because the test writes its page cache to the disk after 35 s, as Linux would.\n"
-	failover = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
+	lossPart  = tableHead + "| acknowledged writes lost in power cuts | OUR_LOSS | KAFKA_LOSS | FSYNC_LOSS |\n"
+	failover  = "When a Holdfast leader is killed, a Go producer with short timeouts pauses for KILLED (median); " +
 		"when it freezes, for FROZEN. [Other clients take longer](docs/guide/failover.md).\n"
 )
 
@@ -64,9 +62,17 @@ func withProvenFigures(text, proof string) (string, error) {
 	return text, nil
 }
 
-// readme returns the repository's README with its figures updated from the page of test results.
+// readme returns the repository's README with its figures updated from the pages of test results and of the benchmark.
 func readme(root fs.FS) ([]byte, error) {
 	proof, err := fs.ReadFile(root, proofPath)
+	if err != nil {
+		return nil, err
+	}
+	page, err := fs.ReadFile(root, speedPath)
+	if err != nil {
+		return nil, err
+	}
+	speeds, err := speedLines(string(page))
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +80,7 @@ func readme(root fs.FS) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, part := range []struct{ begin, text string }{{lossesBegin, lossPart}, {pausesBegin, failover}} {
+	for _, part := range []struct{ begin, text string }{{tableBegin, lossPart + speeds}, {pausesBegin, failover}} {
 		figures, err := withProvenFigures(part.text, string(proof))
 		if err != nil {
 			return nil, err

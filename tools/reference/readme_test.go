@@ -32,3 +32,35 @@ func TestReadme_ReadsTheRowsOfTheProof(t *testing.T) {
 		}
 	}
 }
+
+const speedSample = `Conditions: one disk; 3 rounds.
+
+| load | figure | Holdfast | Holdfast without fsync | Kafka without fsync | Kafka with fsync |
+|---|---|--:|--:|--:|--:|
+| large ('prod1k') | MB/s | 236 (215–400) | 1 | 231 (118–253) | - |
+|  | memory, MB | 453 (380–461) | 1 | 3,857 | 3,000 (2,997–6,000) |
+| old ('history') | CPU seconds per GB | 0.7 (0.1–0.716) | 1 | 0.456 | 0.5 |
+| with lz4 ('lz4large') | MB/s | 181 | 1 | 238 | 100 |
+`
+
+func TestSpeedLines(t *testing.T) {
+	for name, c := range map[string]struct {
+		old, new, want string
+		lines          int // beside the headlines
+	}{
+		"a bad round of a rate": {want: "(1 MB), MB/s | 236 | 231 (118–253) | - |"},
+		"a bad round of a cost": {want: "batches, MB | 151 | 1,286 | 1,000 (999–2,000) |"},
+		"a good round":          {want: "old records | 0.7 | 0.456 | 0.5 |"},
+		"a missing row":         {want: "of that time, ms | - | - | - |"},
+		"a larger loss":         {"| 181 |", "| 100 |", "| with lz4, MB/s | 100 | 238 | 100 |", 1},
+		"a cold Kafka":          {"rounds.", "rounds. Kafka had not levelled off", "still getting faster", 2},
+	} {
+		got, err := speedLines(strings.NewReplacer("'", "`").Replace(strings.Replace(speedSample, c.old, c.new, 1)))
+		if err != nil || !strings.Contains(got, c.want) || strings.Count(got, "\n") != len(headlines)+c.lines {
+			t.Errorf("%s: want %q and %d lines beside the headlines, got (%v):\n%s", name, c.want, c.lines, err, got)
+		}
+	}
+	if _, err := speedLines(strings.NewReplacer("'", "`", "memory", "heap").Replace(speedSample)); err == nil {
+		t.Error("a headline whose label has changed is not reported")
+	}
+}
