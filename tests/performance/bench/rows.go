@@ -276,33 +276,6 @@ func table() []row {
 	}, everydayRows(), localRows(), replayRows(), cloudRows(), []row{equalLinkRow()})
 }
 
-// localRows returns further loads of three brokers that share a local disk.
-func localRows() []row {
-	rate, cost := figure{rateLabel, "MB/s", "", nil}, figure{cpuLabel, "brokerCPUs/GB", "", nil}
-	compressed := func(codec string) row {
-		return row{name: codec + "large", title: "writes in batches of 1 MB with " + codec + ", 6 partitions",
-			about:   "MB and GB count the uncompressed lines of text.",
-			brokers: []int{3}, partitions: 6, systems: withFsync, args: strings.Fields("prod -size 1024 -linger 5ms -codec " + codec),
-			figures: []figure{rate, {cpuLabel, "brokerCPUs/GB", "", floors{3: {most("kafka", 0.9)}}}}}
-	}
-	written := figure{"bytes written to the disk per byte produced", "diskBytes/byte", "", nil}
-	return []row{compressed("lz4"), compressed("zstd"),
-		{name: "local16k100", title: "8 producers write batches of 16 KB, 100 partitions", brokers: []int{3}, lasting: true,
-			about:      "about 3 bytes per byte produced mean that Kafka, too, wrote all three replicas to the disk during the round.",
-			partitions: 100, systems: withFsync, args: append(slices.Clone(likeJava), "-clients", "8"),
-			figures: []figure{rate, cost, written}},
-		{name: "prod900k", title: "writes of records of 900 KB, 6 partitions", brokers: []int{3}, lasting: true, partitions: 6,
-			systems: withFsync, args: strings.Fields("prod -size 900000"), figures: []figure{rate, cost}},
-		{name: "acks1", title: "1 producer writes records of 100 B with `acks=1`, and waits for each acknowledgement", brokers: []int{3},
-			partitions: 6, systems: append(slices.Clone(withFsync), "allow"), args: append(slices.Clone(oneInTurn), "-acks1"),
-			figures: []figure{
-				{"p50", "p50", "µs", nil}, {"p99", "p99", "µs", nil},
-				{"requests/s", "req/s", "", nil}, {"CPU µs per request", "brokerCPUus/req", "", nil},
-			}},
-		catchUpRow(), compactionCostRow(),
-	}
-}
-
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
 func smallBatches(partitions int) row {
 	return row{name: fmt.Sprint("prod16k", partitions), title: "write throughput with producer batches of 16 " +
@@ -433,7 +406,7 @@ func (m measurement) String() string {
 	return strings.Join(parts, " ")
 }
 
-// measure runs the row on the system, again while the machine is noisy.
+// measure runs the row on the system.
 func (r row) measure(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
 	if r.lasts {
 		return r.sustained(ctx, f, s)
@@ -489,6 +462,11 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	if r.cloud { // the work of the volumes cannot be told from noise
 		return r.attempt(ctx, f, s, topic)
 	}
+	return r.quietestAttempt(ctx, f, s, topic)
+}
+
+// quietestAttempt repeats a run while the machine is noisy.
+func (r row) quietestAttempt(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
 	var best measurement
 	for try := range f.o.tries {
 		m, err := r.attempt(ctx, f, s, fmt.Sprintf("%s-%d", topic, try))
