@@ -14,12 +14,10 @@ import (
 
 const magicAt = 16
 
-// restartWithFirstBatchHidden corrupts the first batch, and removes the stored producer tables. The start then rebuilds the
-// table from the batches, and skips that one. It returns the corrupt file.
-func (n *node) restartWithFirstBatchHidden() (segment string) {
+// hideFirstBatch corrupts the first batch of a stopped node, and removes the stored producer tables. The next start then rebuilds
+// the table from the batches, and skips that one. It returns the corrupt file.
+func (n *node) hideFirstBatch() (segment string) {
 	c, dir := n.c, n.Log().Dir()
-	c.must(n.dir.Checkpoint(context.Background()))
-	n.kill()
 	files, err := n.ground.Disk.ReadDir(dir)
 	c.must(err)
 	for _, f := range files {
@@ -31,6 +29,13 @@ func (n *node) restartWithFirstBatchHidden() (segment string) {
 		}
 	}
 	c.must(n.ground.Disk.FlipBit(segment, magicAt))
+	return segment
+}
+
+func (n *node) restartWithFirstBatchHidden() (segment string) {
+	n.c.must(n.dir.Checkpoint(context.Background()))
+	n.kill()
+	segment = n.hideFirstBatch()
 	n.start()
 	return segment
 }

@@ -102,6 +102,7 @@ func (x *execution) submit(m *member, c *client, b *offered) *write {
 	original := find(x.histories[before.Epoch].batches, b.name)
 	switch isAppended := m.Log().End() > before.LogEnd; {
 	case x.mayPostpone(w.Code):
+	case w.Code == kafka.ErrKafkaStorageError && c.id != kafka.NoProducerID && m.AwaitsRepair() && !x.isHealed:
 	case w.Code == kafka.ErrUnknownProducerID && original != nil && x.isInDoubt(original):
 		c.isGone = true
 	case w.Code == kafka.ErrOutOfOrderSequenceNumber && original == nil && x.isOvertaken(before.Epoch, c, b):

@@ -182,6 +182,9 @@ var eventKinds = map[string]*eventKind{
 	"force": {isFailure: true, may: func(x *execution, m *member, _ string) bool { return !x.isElectable(m) }, do: on((*execution).force)},
 	// The broker restarts, and its file of leader epochs is gone.
 	"lose-epochs": {isFailure: true, may: isLive, do: on((*execution).loseEpochs)},
+	// The broker restarts, and skips its corrupt first batch. The bytes are repaired at once, but the producer table lacks the
+	// batch until the next "drop" or "checkpoint".
+	"hide": {isFailure: true, may: (*execution).mayHide, do: on((*execution).hide)},
 	// Only the reserve of the disk is free.
 	"fill": {isFailure: true, may: isUp, do: onEach(func(x *execution, m *member) { x.fill(m, true) })},
 }
@@ -442,6 +445,19 @@ func (x *execution) loseEpochs(m *member) {
 		x.must(m.ground.FS.RemoveAll(path.Join(m.Log().Dir(), logfile.NameEpochs)))
 		x.must(m.ground.FS.SyncDir(m.Log().Dir()))
 	})
+}
+
+// mayHide holds while the log has all its batches, so that a start can do without the stored producer tables.
+func (x *execution) mayHide(m *member, _ string) bool {
+	return m.isLive() && m.Log().Start() == 0 && m.Log().End() > 0 && !x.settings.Compact
+}
+
+func (x *execution) hide(m *member) {
+	x.must(m.Log().Roll())
+	var segment string
+	x.restart(m, func() { segment = m.hideFirstBatch() })
+	x.must(m.ground.Disk.FlipBit(segment, magicAt))
+	m.noteFiles("hide")
 }
 
 func withoutPower(m *member) *vfs.Mem {

@@ -42,6 +42,8 @@ func TestSearch_NamedSequences(t *testing.T) {
 		"it has a deleted key, and its leader has only copied the log": "send:p+ snapshot:B tombstone+ send:q+ reap wipe:C sync " +
 			"blackout:C start:C restore:B fetch:B",
 
+		"a start has skipped the original of a retry": "send:p+ hide:B sync elect:B retry:p checkpoint retry:p",
+
 		"a kill follows the drop of the last segment":    "send:p+ trim:1+ drop kill:A",
 		"a kill follows a trim past a segment":           "send:p+ roll send:q+ trim:1+ kill:A",
 		"only a marker is left of a producer":            "send:t+ abort+ roll send:n+ trim:2+ kill:A",
@@ -77,6 +79,8 @@ func TestSearch_Limits(t *testing.T) {
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B retry:p", refused)
 	expect(t, "it is also refused after a trim", mutant{},
 		"send:pp kill:A send:q+ evict:1 force:A start:B+ elect:B+ trim:2 retry:p", refused)
+	expect(t, "the retry of a hidden batch that is deleted before its repair is stored again", mutant{},
+		"send:p+ hide:B sync elect:B trim:1 checkpoint retry:p", duplicate)
 	expect(t, "no leader can compare the late followers", mutant{}, "send:n+ checkpoint blackout:A start:A retain lose-epochs:A", offline)
 	expect(t, "a follower that could compare begins anew behind such a leader", mutant{},
 		"send:p+ deafen:A elect:B send:q+ lag alter trim:2+ blackout:B start:B lose-epochs:B", offline)

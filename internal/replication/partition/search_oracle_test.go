@@ -440,6 +440,9 @@ func (x *execution) heal() {
 			x.start(m)
 		}
 	}
+	for _, m := range x.members {
+		x.must(m.ResumeStable())
+	}
 	x.catchUpAll()
 	if x.hasFullDisk() {
 		x.checkFullDisksDrain()

@@ -43,6 +43,8 @@ const (
 	settingEvents = "min-isr-1 txn-v1 internal padded"
 	// largeEvents follow the setting "large". They leave a follower's records in memory, and crash it while it writes them.
 	largeEvents = "send:p send:q+ copy:X elect:X kill:X power:X start:X trim:N kill:X@ power:X@"
+	// hiddenEvents let a replica lead while its producer table lacks a batch, and end that state.
+	hiddenEvents = "hide:X sync elect:X send:p send:q+ retry:p resend checkpoint kill:X start:X"
 )
 
 func (s *search) failWithFindings(t *testing.T) {
@@ -109,6 +111,14 @@ func TestSearch_LargeRecords(t *testing.T) {
 	sizetest.SkipSweep(t)
 	s := &search{failuresMax: *failuresFlag}
 	s.exhaust(parseSequence("large send:p"), parseAlphabet(largeEvents), 2)
+	t.Logf("%d sequences, %d states, %d findings", s.sequences, s.states, len(s.findings))
+	s.failWithFindings(t)
+}
+
+func TestSearch_HiddenBatches(t *testing.T) {
+	sizetest.SkipSweep(t)
+	s := &search{failuresMax: *failuresFlag}
+	s.exhaust(parseSequence("send:p+ hide:B sync elect:B retry:p"), parseAlphabet(hiddenEvents), 2)
 	t.Logf("%d sequences, %d states, %d findings", s.sequences, s.states, len(s.findings))
 	s.failWithFindings(t)
 }
