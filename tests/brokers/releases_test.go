@@ -30,6 +30,7 @@ func TestRelease_Opens(t *testing.T) {
 		{"0.6.0", 32},
 		{"0.7.0", 34},
 		{"0.8.0", 35},
+		{"0.9.0", 36},
 	} {
 		t.Run(release.version, func(t *testing.T) {
 			brokertest.Bubble(t, func(t *testing.T) {
@@ -47,6 +48,10 @@ func TestRelease_Opens(t *testing.T) {
 				if release.level >= int(meta.LevelRelease080) {
 					checkErasure(t, c)
 					checkStreamsGroup(t, c)
+				}
+				if release.level >= int(meta.LevelRelease090) {
+					checkCompleteReplicas(t, c)
+					checkDeletedTopicInUse(t, c)
 				}
 				continueSample(t, c)
 			})
@@ -102,8 +107,20 @@ func checkTopicSettings(t *testing.T, c fixture.ArchiveCluster) {
 }
 
 func checkEmptyTopic(t *testing.T, c fixture.ArchiveCluster) {
-	if deleted := c.Metadata().DeletedTopics(); len(deleted) != 1 || !deleted[0].Deleted.Empty {
+	if deleted := slices.Collect(c.Metadata().DeletedAs("unused")); len(deleted) != 1 || !deleted[0].Deleted.Empty {
 		t.Errorf("the deleted topics are %+v, want one that is marked as empty", deleted)
+	}
+}
+
+func checkDeletedTopicInUse(t *testing.T, c fixture.ArchiveCluster) {
+	if deleted := slices.Collect(c.Metadata().DeletedAs("prices")); len(deleted) != 1 || !deleted[0].Deleted.Use.IsInUse() {
+		t.Errorf("the deleted topics are %+v, want one that is in use", deleted)
+	}
+}
+
+func checkCompleteReplicas(t *testing.T, c fixture.ArchiveCluster) {
+	if p, _ := c.Metadata().TopicByName("orders").Partition(0); !slices.Equal(p.Complete, []kafka.BrokerID{1}) {
+		t.Errorf("the complete replicas of orders are %v, want broker 1", p.Complete)
 	}
 }
 

@@ -16,7 +16,7 @@ broker=
 producer=
 trap 'kill -9 $broker $producer 2>/dev/null || true; wait; rm -r "$work"' EXIT
 trap 'exit 1' INT TERM
-go test -c -o "$work/streams-member" "./$(dirname "$0")"
+go test -c -o "$work/clients" "./$(dirname "$0")"
 export HOME="$work" HOLDFAST_BROKERS="${ADDRESS:-127.0.0.1:19092}"
 
 # await PATTERN COMMAND... repeats the command until its output matches.
@@ -109,8 +109,16 @@ wait "$broker"
 start
 "$holdfast" consume orders --group billing -n 2 -f '%v\n'
 leave_open open
+
+# A client asks for a deleted topic that was just written to.
+"$holdfast" topic create prices -p 1
+echo 5 | "$holdfast" produce prices
+"$holdfast" topic delete prices --yes
+"$work/clients" -test.run AskForDeletedTopic
+await prices "$holdfast" cluster health
+
 "$holdfast" group config set words streams.num.standby.replicas=1
-"$work/streams-member"
+"$work/clients" -test.run StreamsMember
 
 # The kill comes while this small batch is only in the journal.
 seq 10 19 | "$holdfast" produce orders
