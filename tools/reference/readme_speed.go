@@ -148,20 +148,19 @@ func (f speedFigure) text() string {
 	return line + "\n"
 }
 
-// speedLines returns the lines of the README's table that come from the page: the headlines, and the rate or CPU time in
-// which Holdfast is furthest behind, unless that is among them.
+// speedLines returns the lines of the README's table that come from the page: the measured headlines, and the rate or CPU
+// time in which Holdfast is furthest behind, unless that is among them.
 func speedLines(page string) (text string, err error) {
 	all := readSpeeds(page)
 	var shown []speedFigure
 	for _, h := range headlines {
-		f := speedFigure{}
 		if i := slices.IndexFunc(all, func(f speedFigure) bool { return f.row == h.row && f.label == h.label }); i >= 0 {
-			f = all[i]
+			f := all[i]
+			f.headline = h
+			shown = append(shown, f)
 		} else if slices.ContainsFunc(all, func(f speedFigure) bool { return f.row == h.row }) {
 			return "", fmt.Errorf("the row %s of %s has no figure %q: adapt headlines to the page", h.row, speedPath, h.label)
 		}
-		f.headline = h
-		shown = append(shown, f)
 	}
 	var worst speedFigure
 	for _, f := range slices.Concat(shown, all) {
