@@ -6,7 +6,9 @@ import (
 	"math"
 	"time"
 
+	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -35,8 +37,29 @@ func (p *restorePlanner) checkExpiry(ctx context.Context) error {
 			return nil
 		}
 	}
+	if may, err := p.mayBeDeleted(ctx); err != nil {
+		return err
+	} else if may {
+		p.addObstacle("point %s has expired, and may be deleted at any moment; choose a later point of `holdfast archive list` with "+
+			"--point. Or run `holdfast cluster config set %s=true`, run this command again, and delete that setting as soon as the "+
+			"restore has begun", p.Point.Point, config.DeletionPausedKey)
+		return nil
+	}
 	p.warn("point %s has expired and is no longer scrubbed, but the store still has it", p.Point.Point)
 	return nil
+}
+
+// mayBeDeleted reports whether this cluster is free to delete the chosen restore point. A running restore stops
+// further deletions, but not one that was sent to the store before the restore began.
+func (p *restorePlanner) mayBeDeleted(ctx context.Context) (bool, error) {
+	if !p.hasExpired() || p.resumed != nil || p.call.Choice.Store != "" ||
+		controller.ExpiryBlocker(p.image, p.s.o.Broker.Settings()) != "" {
+		return false, nil
+	}
+	// The points of earlier owners stay while one of them may have records that this cluster lacks.
+	roll, err := p.point.Archive.Inventory(ctx)
+	generation := p.image.Archive().Generation
+	return p.point.ID.Generation == generation || len(roll.UnjudgedBefore(generation)) == 0, err
 }
 
 // warnOfDamage warns of recorded damage that may stop the restore. Damage does not block the plan, because the

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
@@ -61,6 +63,29 @@ func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
 			if notes := damageOf(x, late); len(notes) != 1 || notes[0].Cause != "expired" {
 				t.Errorf("%s verifies it: %+v", who, notes)
 			}
+		}
+	})
+}
+
+func TestExpiry_NoRestoreBeginsFromAPointThatIsBeingDeleted(t *testing.T) {
+	brokertest.Bubble(t, func(t *testing.T) {
+		v := fixture.StartArchiveCluster(t, 1)
+		backUpThreeChunks(v)
+		point := v.ReadBack().Verified
+		v.VerifiedPoint()
+		var isBeingDeleted atomic.Bool
+		v.Store.SetLatency(v.World.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op != vfs.OpRemove || !strings.HasSuffix(name, point+".point") {
+				return 0
+			}
+			isBeingDeleted.Store(true)
+			return 5 * time.Second
+		})
+		setForAll(v, config.ArchiveHistoryKey, "0")
+		v.Await("the deletion is sent", isBeingDeleted.Load)
+		plan := v.Call(fixture.RestoreAs("orders", "copy", point)).Plan
+		if plan.Number != 0 || !strings.Contains(fmt.Sprint(plan.Obstacles), config.DeletionPausedKey) {
+			t.Errorf("restore %d has begun, with the obstacles %q", plan.Number, plan.Obstacles)
 		}
 	})
 }

@@ -183,7 +183,9 @@ func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
 		v.Await("it expires", func() bool { return v.State().Points == 1 })
 		call := fixture.RestoreAs("orders", "copy", point)
 		call.Restore.Throttle = new(int64(10))
+		setForAll(v, config.DeletionPausedKey, "true")
 		number := v.BeginRestore(call)
+		setForAll(v, config.DeletionPausedKey, "false")
 		heal()
 		if r := v.AwaitRestore(number); r.Phase != "restored" || !slices.Equal(v.Records("copy"), had) {
 			t.Errorf("%+v", r)
