@@ -8,7 +8,6 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/config"
 	"holdfast/internal/copying/archivestore"
 	"holdfast/internal/platform/units"
 	"holdfast/internal/protocol/kafka"
@@ -41,8 +40,8 @@ func (p *restorePlanner) checkExpiry(ctx context.Context) error {
 		return err
 	} else if may {
 		p.addObstacle("point %s has expired, and may be deleted at any moment; choose a later point of `holdfast archive list` with "+
-			"--point. Or run `holdfast cluster config set %s=true`, run this command again, and delete that setting as soon as the "+
-			"restore has begun", p.Point.Point, config.DeletionPausedKey)
+			"--point. Or run `holdfast cluster config set deletion.paused=true`, run this command again, and delete that setting "+
+			"as soon as the restore has begun", p.Point.Point)
 		return nil
 	}
 	p.warn("point %s has expired and is no longer scrubbed, but the store still has it", p.Point.Point)
