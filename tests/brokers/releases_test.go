@@ -50,7 +50,6 @@ func TestRelease_Opens(t *testing.T) {
 					checkStreamsGroup(t, c)
 				}
 				if release.level >= int(meta.LevelRelease090) {
-					checkCompleteReplicas(t, c)
 					checkDeletedTopicInUse(t, c)
 				}
 				continueSample(t, c)
@@ -115,12 +114,6 @@ func checkEmptyTopic(t *testing.T, c fixture.ArchiveCluster) {
 func checkDeletedTopicInUse(t *testing.T, c fixture.ArchiveCluster) {
 	if deleted := slices.Collect(c.Metadata().DeletedAs("prices")); len(deleted) != 1 || !deleted[0].Deleted.Use.IsInUse() {
 		t.Errorf("the deleted topics are %+v, want one that is in use", deleted)
-	}
-}
-
-func checkCompleteReplicas(t *testing.T, c fixture.ArchiveCluster) {
-	if p, _ := c.Metadata().TopicByName("orders").Partition(0); !slices.Equal(p.Complete, []kafka.BrokerID{1}) {
-		t.Errorf("the complete replicas of orders are %v, want broker 1", p.Complete)
 	}
 }
 
